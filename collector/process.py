@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 class Collector:
     """The components of one collector, wired together.
 
-    ``tasks`` are the background loops that run beside the server.
+    ``history`` is the long-term Parquet store, or None if it is disabled. ``customers`` receives customers' own
+    metrics, and ``counters`` receives bulk counters. ``tasks`` are the background loops that run beside the server.
     """
 
     config: CollectorConfig
@@ -106,15 +107,15 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     writer, reader = LedgerWriter(ledger, clock=clock), LedgerReader(config.data_dir, history)
     registry = CollectorRegistry()
     metrics = Metrics(registry)
-    board = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
+    confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
     joiner = ServerOutcomeJoiner(config, writer, metrics, session=ports.session)
     scraper = Scraper(config, writer, metrics, clock=clock, session=ports.session)
     customers = CustomerReceivers(config, writer, registry, ledger, clock=clock)
     counters = CountersApi(config, registry, clock)
-    merged = TotalsCollector() if config.expose_merged else None
+    totals_collector = TotalsCollector() if config.expose_merged else None
     writer.status.on_commit = metrics.record_commit
     writer.status.on_stored = _combine_listeners(
-        joiner.on_stored, board.on_stored, *([merged.record] if merged else [])
+        joiner.on_stored, confirmations.on_stored, *([totals_collector.record] if totals_collector else [])
     )
     housekeeper = Housekeeper(config, writer, metrics, clock=clock)
     tasks = [counters.run, scraper.run, joiner.run, customers.run, housekeeper.run]
@@ -124,9 +125,11 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=clock).run)
     if config.jetstream is not None:
         folder, late = config.data_dir, config.late_seconds
-        intake = JetStreamIntake(config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock)
-        board.add_listener(intake.queue_confirmations)
-        tasks.append(intake.run)
+        jetstream_intake = JetStreamIntake(
+            config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock
+        )
+        confirmations.add_listener(jetstream_intake.queue_confirmations)
+        tasks.append(jetstream_intake.run)
     tasks += [
         sender.run for sender in _build_remote_write_senders(config, ledger.name, reader, writer, registry, clock=clock)
     ]
@@ -137,15 +140,17 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         registry=registry,
         counters=counters,
         customers=customers,
-        board=board,
+        board=confirmations,
         targets=scraper.states,
         access=access,
-        merged=merged,
+        merged=totals_collector,
         late_seconds=config.late_seconds,
         body_seconds=config.request_seconds,
         clock=clock,
     )
-    return Collector(config, metrics, ledger, writer, history, reader, board, customers, counters, api, tuple(tasks))
+    return Collector(
+        config, metrics, ledger, writer, history, reader, confirmations, customers, counters, api, tuple(tasks)
+    )
 
 
 def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
@@ -183,10 +188,10 @@ def _build_remote_write_senders(
     """
     if not config.remote_write:
         return []
-    stats = RemoteWriteMetrics(registry)
+    metrics = RemoteWriteMetrics(registry)
     return [
         RemoteWriteSender(
-            receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, figures=stats, clock=clock
+            receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, figures=metrics, clock=clock
         )
         for receiver in config.remote_write
     ]

@@ -1,9 +1,11 @@
 """Decide which failures canaries in other zones are asked to confirm, and limit the rate of such requests (pure).
 
-A cell (endpoint × operation × connection) gets a confirmation request (an :class:`ConfirmationRequest`) on its first failure, and
-another ``AGAIN_SECONDS`` later if it still fails. There is none for old failures, for failures seen by a host that has
-declared itself untrusted, or for the results of confirmation probes, so one request never triggers another. The reasons
-are in ``docs/internals/decisions/0025-confirm-burst.md``.
+A *cell* is one combination of endpoint, operation and connection type. A cell's first failure creates a
+:class:`ConfirmationRequest`. If the cell still fails ``AGAIN_SECONDS`` later, it gets another.
+
+Old failures create no request, and neither do failures seen by a host that has declared itself untrusted. Failed
+confirmation probes create none either, so one request never triggers another. The reasons are in
+``docs/internals/decisions/0025-confirm-burst.md``.
 """
 
 from collections import deque
@@ -15,7 +17,10 @@ from fivenines_core.wire.observation import Connection, Level, Observation, Oper
 
 AGAIN_SECONDS = 10.0
 OLD_SECONDS = 5.0
-"""The maximum age of a failure (an older one was delayed in a canary's spool) and of a request that is still useful."""
+"""The age beyond which a failure creates no request, and a request is no longer handed out.
+
+An older failure was delayed in a canary's send queue.
+"""
 RECENT_REQUESTS_MAX = 256
 CELLS_MAX = 10_000
 MINUTE_SECONDS = 60.0

@@ -36,7 +36,9 @@ class ConfirmationApi(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the counter of confirmation requests by result, for prometheus_client."""
         family = CounterMetricFamily(
-            "collector_confirm_asks", "Failures that other zones might look at: asked, or why not.", labels=("result",)
+            "collector_confirm_asks",
+            "Failures eligible for confirmation from other zones, by result.",
+            labels=("result",),
         )
         for result, count in self._board.counts.items():
             family.add_metric((result,), count)

@@ -66,7 +66,7 @@ class CountersApi:
         self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def add_routes(self, router: web.UrlDispatcher, *, may: Callable[[web.Request], bool]) -> None:
-        """Register the routes; ``may`` returns whether a request has the write token."""
+        """Register the routes; ``may_write`` returns whether a request has the write token."""
         router.add_post(
             "/v1/counters", self._handle_rejections(self._post), expect_handler=make_expect_handler(MAX_BODY_BYTES, may)
         )

@@ -1,8 +1,11 @@
-"""Consume batches from NATS JetStream, acknowledging each only after it is durable in the ledger (shell).
+"""Consume batches of results from NATS JetStream, as an alternative to receiving them over HTTP (shell).
 
-The stream is a work queue: a message is deleted when it is acknowledged, and the server allows only one consumer for
-each shard, so no two ledgers hold the same batch. The ledger recognises a batch that is redelivered after a crash of
-either side by its sequence number. Needs the extra ``nats``.
+A message is acknowledged only after its batch is durable in the ledger. The stream is a work queue, so the NATS server
+deletes a message once it is acknowledged. The stream is divided into shards, and the server allows only one consumer
+per shard, so no two collectors store the same batch. If a crash causes a batch to be redelivered, the ledger recognises
+the duplicate by its sequence number.
+
+This module needs the optional dependency ``nats``.
 """
 
 import asyncio
@@ -69,10 +72,10 @@ class JetStreamIntake:
         self._last_warning = ""
         self._confirmations: asyncio.Queue[ConfirmationRequests] = asyncio.Queue(CONFIRMATIONS_QUEUED_MAX)
 
-    def queue_confirmations(self, asks: ConfirmationRequests) -> None:
+    def queue_confirmations(self, requests: ConfirmationRequests) -> None:
         """Queue confirmation requests for publishing to canaries; they are dropped while the server is unreachable."""
         with contextlib.suppress(asyncio.QueueFull):
-            self._confirmations.put_nowait(asks)
+            self._confirmations.put_nowait(requests)
 
     async def run(self) -> None:
         """Consume until cancelled.

@@ -1,13 +1,15 @@
 """Named leases that decide which of several redundant alarm engines may send notifications (pure).
 
-They live in the collector because no alarm engine can work without one. A lease is granted to one holder for some
-seconds and renewed repeatedly. Each new holder gets a higher epoch. Nothing is stored: a collector that has just
-started does not know who holds a lease, so for the longest lease duration it grants none, except to a current holder
-that presents its epoch.
+The collector grants the leases, because every alarm engine depends on a collector anyway. A lease is granted to one
+holder for some seconds and renewed repeatedly. Each new holder gets a higher number, its *epoch*.
 
-An alarm engine may have only the read token, and other readers must not be able to stop its pages. So leases are kept
-apart by :class:`Claim`: a request never touches the lease of another claim, and is denied while a higher claim holds
-the name.
+Leases are not stored on disk, so a collector that has just started does not know who holds one. It therefore grants no
+new lease until any earlier one must have expired. During that time, a current holder can still renew by presenting its
+epoch.
+
+An alarm engine may have only the read token, and other users of that token must not be able to block its notifications.
+So each set of credentials (:class:`Claim`) has its own lease under a name. A request never changes the lease of other
+credentials, and is denied while higher-ranking credentials hold that name.
 """
 
 from dataclasses import dataclass
@@ -21,7 +23,8 @@ NAMES_MAX = 64
 class Grant:
     """The response to a lease request.
 
-    ``seconds`` is the lease's duration or, if denied, the time another may have left.
+    If the lease is granted, ``seconds`` is its duration. If it is denied, ``seconds`` is how long another holder may
+    still have it.
     """
 
     granted: bool
@@ -32,7 +35,10 @@ class Grant:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """A requester's credentials: write access, or else optionally a key that only its pair of alarm engines knows."""
+    """A requester's credentials: write access or, failing that, an optional secret ``key``.
+
+    The key is shared only by the alarm engines that stand in for each other.
+    """
 
     may_write: bool
     key: str = ""
@@ -84,7 +90,7 @@ class Leases:
             self._held[name, claim] = _HeldLease(holder, new_epoch, at + seconds)
         elif (
             not claim.key
-        ):  # never deny a pair because other readers filled the table: a duplicate page is better than none
+        ):  # with a key, grant even if other readers filled the table: a duplicate page is better than none
             return Grant(False, "", 0, LEASE_SECONDS_MAX)
         return Grant(True, holder, new_epoch, seconds)
 

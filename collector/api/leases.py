@@ -1,8 +1,10 @@
 """The HTTP endpoint at which redundant alarm engines acquire the lease to send notifications (shell).
 
-``POST /v1/lease`` ``{"name", "holder", "seconds", "epoch"}`` → ``{"granted", "holder", "epoch", "seconds"}``;
-``"seconds": 0`` releases the lease. An engine that has only the read token sends the key of its redundant pair in the
-header ``Lease-Key``, which older collectors ignore. The rules are in :mod:`collector.api.lease`.
+``POST /v1/lease`` ``{"name", "holder", "seconds", "epoch"}`` → ``{"granted", "holder", "epoch", "seconds"}``. A request
+with ``"seconds": 0`` releases the lease. The epoch is a number that grows with each new holder.
+
+Alarm engines that have only the read token share a secret key, and send it in the header ``Lease-Key`` so that other
+readers cannot take their lease. Older collectors ignore that header. The rules are in :mod:`collector.api.lease`.
 """
 
 import time

@@ -1,5 +1,8 @@
 """HTTP routes for the ledger's totals, availability, graph points and exclusions (shell).
 
+An *exclusion* takes a time span out of the availability statistics; an *undoing* is a record that cancels one.
+``kind=cells`` means summed by zone and endpoint. ``version`` asks for the counts as they were before later corrections.
+
 * ``GET /v1/totals?kind=tables|cells|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
@@ -89,8 +92,8 @@ class LedgerApi:
         """Handle ``POST /v1/exclusions``."""
         body = await read_json(request, ExclusionRequest)
         try:
-            statement = build_exclusion(body, await self._reader.exclusions(), at=self._clock())
-            exclusion_id = await self._writer.work(partial(Ledger.exclude, statement=statement))
+            exclusion = build_exclusion(body, await self._reader.exclusions(), at=self._clock())
+            exclusion_id = await self._writer.work(partial(Ledger.exclude, statement=exclusion))
         except (ValueError, OverflowError) as error:
             raise QueryError(f"body: {error}") from error
         return json_response({"id": exclusion_id}, 201)
@@ -117,9 +120,9 @@ def build_exclusion(request: ExclusionRequest, existing: list[Exclusion], *, at:
     )
 
 
-def serialise_exclusions(statements: list[Exclusion]) -> list[dict[str, Any]]:
+def serialise_exclusions(records: list[Exclusion]) -> list[dict[str, Any]]:
     """Return exclusions and undoings as JSON objects, each with an ``in_force`` flag."""
-    ids_in_force = {exclusion.id for exclusion in select_in_force(statements)}
+    ids_in_force = {exclusion.id for exclusion in select_in_force(records)}
     return [
         {
             "id": exclusion.id,
@@ -132,5 +135,5 @@ def serialise_exclusions(statements: list[Exclusion]) -> list[dict[str, Any]]:
             "undoes": exclusion.undoes,
             "in_force": exclusion.id in ids_in_force,
         }
-        for exclusion in statements
+        for exclusion in records
     ]

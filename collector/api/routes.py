@@ -51,7 +51,12 @@ def _error_response(status: int, code: str, detail: str, **extra: Any) -> web.Re
 
 
 class CollectorApi:
-    """The collector's HTTP handlers, backed by the ledger's writer and reader."""
+    """The collector's HTTP handlers, backed by the ledger's writer and reader.
+
+    ``targets`` returns the state of each server that the collector scrapes. ``totals_collector``, if given, adds the
+    ingested request counts to ``/metrics``. ``late_seconds`` is the maximum age of accepted data, and ``body_seconds``
+    the timeout for receiving a request body.
+    """
 
     def __init__(
         self,
@@ -141,9 +146,10 @@ class CollectorApi:
             return _error_response(500, "internal", "this is a fault of the collector; its log has the details")
 
     def _is_reader_lease_request(self, request: web.Request) -> bool:
-        """Return whether this is a lease request with the read token, which may be all that an alarm engine has.
+        """Return whether this is a lease request made with the read token.
 
-        :mod:`collector.api.lease` keeps other readers from taking its lease.
+        Such a POST is allowed, because an alarm engine may have no write token. :mod:`collector.api.lease` prevents
+        other readers from taking that engine's lease.
         """
         return request.path == LEASE_PATH and AccessPolicy(write=self._access.read).may_write(request)
 
@@ -209,12 +215,17 @@ class CollectorApi:
         page = await self._reader.feed(params.after, params.limit)
         if page[0] is not None and params.after < page[0] - 1:
             return self._gone_response(page, "older entries are not kept any more")
-        if not page[1] and not self._writer.status.healthy:  # an empty feed would blame the canaries
+        if (
+            not page[1] and not self._writer.status.healthy
+        ):  # with an empty feed, the alarm engine would blame the canaries
             raise StorageUnavailableError(f"the collector cannot write to its disk: {self._writer.status.problem}")
         return web.Response(body=b"[" + b",".join(page[1]) + b"]", content_type="application/json")
 
     async def _read_newest_cursor(self) -> int:
-        """Get the newest cursor from the writer's thread: an entry is readable just before the loop learns of it."""
+        """Return the feed's newest cursor, read on the writer's thread.
+
+        The event loop's copy can lag: a client may read a new entry just before the loop is notified of it.
+        """
         return await self._writer.work(lambda ledger: ledger.newest)
 
     def _gone_response(self, page: tuple[int | None, list[bytes]], detail: str) -> web.Response:
@@ -258,8 +269,8 @@ class CollectorApi:
         self._metrics.clock_held.set(max(0.0, status.received_at - now))
         if self._feed_polled_at is not None:
             self._metrics.feed_lag_seconds.set(max(0.0, now - self._feed_polled_at))
-        merged = () if self._merged is None or not self._access.may_read(request) else (self._merged,)
-        return render_metrics(request, self._registry, *merged)
+        extra_collectors = () if self._merged is None or not self._access.may_read(request) else (self._merged,)
+        return render_metrics(request, self._registry, *extra_collectors)
 
 
 async def _stream_rows(request: web.Request, chunks: AsyncIterator[list[Any]]) -> web.StreamResponse:

@@ -1,7 +1,11 @@
-"""Check the integrity of the bulk counters' folder: log, checkpoint, sealed intervals and batch numbers (shell).
+"""Check the integrity of the folder in which the collector stores bulk counters (shell).
 
-It only reads, so a collector may be running. A torn tail of the newest log segment is not reported: a crash leaves one,
-and its data was never acknowledged.
+The audit reads the write-ahead log, the checkpoint and the Parquet files of finished (*sealed*) intervals. An interval
+has one file per *version*, and late counts add a version. The audit also collects the senders' batch numbers, so that
+the caller can find missing batches.
+
+It only reads, so a collector may be running. An incomplete record at the very end of the log is not reported: a crash
+can leave one, and its data was never acknowledged.
 """
 
 import re

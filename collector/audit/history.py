@@ -1,4 +1,11 @@
-"""Check the integrity of the ledger's Parquet history: files, manifests, sums, stray files and the index (shell)."""
+"""Check the integrity of the Parquet history, the long-term store of the ledger's request counts (shell).
+
+Each hour or day written has a *manifest*, a JSON file that lists its Parquet files with checksums and sums. The audit
+checks that the files match their manifests, that no manifest is missing or altered, and that no file is unlisted. It
+also checks that the pre-summed files (*roll-ups*) and the SQLite index agree with the detailed rows.
+
+A five-minute interval gets a new *version* with each correction; every version must be present exactly once.
+"""
 
 import hashlib
 import io
@@ -39,8 +46,8 @@ def audit_history(store: HistoryStore, audit: Audit, recorded: Mapping[str, str]
         elif manifests[path].digest != digest:
             audit.add_finding("manifest_changed", path, "it is not the one that the ledger wrote")
     _check_chains(manifests, audit)
-    named = {part.path for entry in manifests.values() for part in entry.parts}
-    for path in sorted(paths - named - set(manifests) - removed):
+    listed_paths = {file.path for entry in manifests.values() for file in entry.parts}
+    for path in sorted(paths - listed_paths - set(manifests) - removed):
         if not path.startswith("manifests/"):
             audit.add_finding("unknown_file", path, "no manifest names it: a reader of the folder would count it")
     live = {path: entry for path, entry in manifests.items() if layout.removal_marker_path(path) not in removed}
@@ -63,8 +70,8 @@ def _load_manifests(store: HistoryStore, paths: set[str], audit: Audit) -> tuple
         except (ManifestError, HistoryUnavailable, FileNotFoundError) as error:
             audit.add_finding("damaged_manifest", path, str(error))
             continue
-        naming = layout.day_manifest_path if entry.seconds == DAY_SECONDS else layout.hour_manifest_path
-        if path != naming(entry.start, entry.ledger, entry.number):
+        build_path = layout.day_manifest_path if entry.seconds == DAY_SECONDS else layout.hour_manifest_path
+        if path != build_path(entry.start, entry.ledger, entry.number):
             audit.add_finding("manifest_misplaced", path, "it speaks of another hour, ledger or number")
         manifests[path] = entry
     return manifests, removed
@@ -98,25 +105,25 @@ class _FileChecker:
     def check_hour(self, path: str, hour_manifest: Manifest) -> None:
         """Check an hour's files against its manifest, and its roll-ups against its intervals."""
         expected_rows = {(v.start, v.version): v.rows for v in hour_manifest.versions}
-        file_sums = [(part, self._check_file(part)) for part in hour_manifest.parts]
-        for part, sums in file_sums:
+        file_sums = [(file, self._check_file(file)) for file in hour_manifest.parts]
+        for file, sums in file_sums:
             for start, version in (sums or {}).keys() - expected_rows.keys():
                 self._audit.add_finding(
-                    "unknown_version", part.path, f"interval {start} version {version} is not in {path}"
+                    "unknown_version", file.path, f"interval {start} version {version} is not in {path}"
                 )
         if any(sums is None for _, sums in file_sums):
             return
-        interval_sums = _add_sums([sums for part, sums in file_sums if part.kind == "intervals" and sums])
+        interval_sums = _add_sums([sums for file, sums in file_sums if file.kind == "intervals" and sums])
         for (start, version), rows in expected_rows.items():
             actual_rows = interval_sums.get((start, version), (0, []))[0]
             if actual_rows != rows:
                 self._audit.add_finding(
                     "rows_differ", path, f"interval {start} version {version}: {actual_rows} rows, not {rows}"
                 )
-        for part, sums in file_sums:
-            if part.kind in layout.ROLLUPS and _drop_row_counts(sums or {}) != _drop_row_counts(interval_sums):
+        for file, sums in file_sums:
+            if file.kind in layout.ROLLUPS and _drop_row_counts(sums or {}) != _drop_row_counts(interval_sums):
                 self._audit.add_finding(
-                    "sums_differ", part.path, f"{path}: the roll-up does not add up to the intervals"
+                    "sums_differ", file.path, f"{path}: the roll-up does not add up to the intervals"
                 )
 
     def check_days(self, live: Mapping[str, Manifest]) -> None:
@@ -128,20 +135,21 @@ class _FileChecker:
             if entry.seconds == DAY_SECONDS:
                 wanted = {sealed.start: sealed.version for sealed in entry.versions}
                 hours = [read.manifest for read in catalog.plan_hours(entry.ledger, wanted)]
-                for part in entry.parts:
-                    self._check_day_file(path, part, wanted, hours)
+                for file in entry.parts:
+                    self._check_day_file(path, file, wanted, hours)
 
     def _check_day_file(
         self, path: str, part: ManifestFile, wanted: Mapping[int, int], hours: Sequence[Manifest]
     ) -> None:
         sums = self._check_file(part)
-        pieces = [self._sums.get(piece.path) for hour in hours for piece in hour.files_of_kind(part.kind)]
-        if sums is None or None in pieces:
+        hourly_sums = [self._sums.get(piece.path) for hour in hours for piece in hour.files_of_kind(part.kind)]
+        if sums is None or None in hourly_sums:
             return
-        held = [
-            {key: value for key, value in (piece or {}).items() if wanted.get(key[0]) == key[1]} for piece in pieces
+        wanted_sums = [
+            {key: value for key, value in (piece or {}).items() if wanted.get(key[0]) == key[1]}
+            for piece in hourly_sums
         ]
-        if _drop_row_counts(sums) != _drop_row_counts(_add_sums(held)):
+        if _drop_row_counts(sums) != _drop_row_counts(_add_sums(wanted_sums)):
             self._audit.add_finding("sums_differ", part.path, f"{path}: the day does not add up to its hours")
 
     def _check_file(self, part: ManifestFile) -> Sums | None:
@@ -197,6 +205,7 @@ def _sum_by_version(table: pa.Table) -> Sums:
 
 
 def _check_versions(live: Mapping[str, Manifest], audit: Audit) -> None:
+    """Check that each interval's versions count from 1 without gaps, and that none is in two files."""
     versions: dict[tuple[str, int], list[int]] = {}
     for path, entry in live.items():
         for sealed in entry.versions if entry.seconds != DAY_SECONDS else ():
@@ -244,6 +253,7 @@ def audit_index(folder: Path, store: HistoryStore, audit: Audit) -> None:
 
 
 def _compare_sums(history: History, manifest: Manifest | None, indexed: dict[str, bytes], audit: Audit) -> None:
+    """Report a finding if the index's counts for a manifest differ from those recomputed from its files."""
     if manifest is None:  # retention has removed it; the index will catch up
         return
     audit.checked["indexed spans"] += 1

@@ -1,4 +1,9 @@
-"""Check the integrity of a ledger's SQLite file: its pages, sealed versions, intervals and batch numbers (shell)."""
+"""Check the integrity of a ledger's SQLite file, and find batches that never arrived (shell).
+
+The ledger stores request counts by five-minute interval. A finished interval is *sealed* into a compressed row as
+version 1, and each correction adds a version. The audit checks SQLite's own pages, the contents of each sealed row, and
+that no version or interval is missing.
+"""
 
 import json
 import sqlite3
@@ -14,7 +19,7 @@ from collector.ledger.file import database_path
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
-"""Host and boot → the ranges of batch sequence numbers that any collector has received."""
+"""The ranges of batch sequence numbers that any collector has received, by host and ``boot`` (its process run)."""
 
 
 def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
@@ -85,6 +90,7 @@ _ALL_VERSIONS = "SELECT start, version FROM sealed UNION SELECT start, version F
 
 
 def _check_versions(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
+    """Check that each interval's versions count from 1 without gaps, including those exported to the history."""
     versions: dict[int, list[int]] = defaultdict(list)
     for start, version in database.execute(_ALL_VERSIONS):
         versions[start].append(version)

@@ -11,11 +11,14 @@ from collector.history.store import HistoryStore
 
 
 def verify(ledgers: Sequence[tuple[Path, HistoryStore | None]], histories: Sequence[HistoryStore] = ()) -> Audit:
-    """Check each ledger folder with its history (None if it has none), and the ``histories`` that have no folder.
+    """Check each ledger's folder and its Parquet history, and return the findings.
 
-    A sender's batches may be spread over several collectors: pass all of them, or the others' batches are reported as
-    missing. Raises ``FileNotFoundError`` for a folder without a ledger, and ``HistoryUnavailable`` for a history that
-    cannot be read.
+    ``ledgers`` pairs each collector's data folder with its history, or with None if it has none. ``histories`` are
+    further histories to check, for which no data folder is available.
+
+    A sender's batches may be spread over several collectors. Pass all their folders, or the batches that went to the
+    others are reported as missing. Raises ``FileNotFoundError`` for a folder without a ledger, and
+    ``HistoryUnavailable`` for a history that cannot be read.
     """
     audit = Audit()
     senders: Senders = {}

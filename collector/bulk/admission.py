@@ -1,8 +1,12 @@
-"""Decide if a frame of bulk counters is counted, a duplicate, a series registration or rejected (pure).
+"""Validate incoming bulk counters and apply them to the collector's in-memory state (pure).
 
-:meth:`Admission.admit` decides, and records series and sequence numbers at once; the counts are added only once the log
-record is durable (:meth:`Admission.count`). If the record cannot be written, the state is ahead of the log and must be
-reloaded. :meth:`Admission.replay` rebuilds the state from log records.
+Senders post binary messages called *frames*. A names frame registers series, and a counts frame carries one numbered
+batch of increments. Each frame is accepted, recognised as a duplicate or rejected.
+
+Ingestion has two steps. :meth:`Admission.admit` makes the decision, records the new series or the batch's sequence
+number, and returns a record for the write-ahead log. Once the caller has synced that record, :meth:`Admission.count`
+adds the counts. If the record cannot be written, memory is ahead of the log and must be reloaded:
+:meth:`Admission.replay` rebuilds it from the log's records.
 """
 
 from dataclasses import dataclass
@@ -47,9 +51,10 @@ class AdmissionLimits:
 
 @dataclass(frozen=True, slots=True)
 class AcceptedFrame:
-    """An accepted frame of counts: make ``record`` durable, then call :meth:`Admission.count`.
+    """An accepted frame of counts: write ``record`` to the log and sync it, then call :meth:`Admission.count`.
 
-    ``told`` is the header of its feed entry, ``samples`` the number of its increments.
+    ``feed_header`` is the header under which the alarm engine reads the frame from the log. ``samples`` is the number
+    of increments in the frame.
     """
 
     record: bytes
@@ -88,9 +93,12 @@ def read(body: bytes) -> Frame:
 
 
 class Admission:
-    """The bulk counters' in-memory state: series dictionary, senders and open intervals.
+    """The bulk counters' in-memory state: series dictionary, senders and the counts of open intervals.
 
-    ``through[start]`` is the feed cursor up to which that interval is sealed.
+    A five-minute interval is *open* until it is *sealed*, that is, written to a Parquet file. Accepted frames are
+    numbered sequentially: ``cursor`` is the newest number, and ``received_at`` the time of that frame.
+    ``through[start]`` is the cursor of the last frame included in the sealed file of the interval that begins at
+    ``start``.
     """
 
     def __init__(self, limits: AdmissionLimits | None = None) -> None:
@@ -118,11 +126,11 @@ class Admission:
         return self._accept(frame, header, at)
 
     def _accept(self, frame: Frame, header: Counts, at: float) -> AcceptedFrame | DuplicateFrame:
-        known = self.senders.get(header.host, header.boot)
-        if known is not None and sequence.contains(known.seen, header.sequence):
+        known_sender = self.senders.get(header.host, header.boot)
+        if known_sender is not None and sequence.contains(known_sender.seen, header.sequence):
             return DuplicateFrame()
         self._check(frame, header, at)
-        sender = known or TrackedSender(header.host, header.boot)
+        sender = known_sender or TrackedSender(header.host, header.boot)
         increments = tuple(Increments(i.place, sender.translate(i.numbers), i.values) for i in frame.increments)
         self._check_open_interval_limit(header.at, increments)
         sender = self.senders.touch(header.host, header.boot, header.zone, at)
@@ -167,20 +175,20 @@ class Admission:
                 BulkRejectionReason.TOO_MANY_SERIES, f"{size} series are known, at most {series_max}"
             )
         known_sender = self.senders.get(header.host, header.boot) or TrackedSender(header.host, header.boot)
-        before = known_sender.lookup(frame.numbers)
-        tables, shapes = len(self.dictionary.tables.values), len(self.dictionary.shapes.values)
+        registered_ids = known_sender.lookup(frame.numbers)
+        table_count, shape_count = len(self.dictionary.tables.values), len(self.dictionary.shapes.values)
         keys = definitions.keys(self.dictionary)
-        differs = (before != UNKNOWN) & (before != self.dictionary.find(keys))
+        differs = (registered_ids != UNKNOWN) & (registered_ids != self.dictionary.find(keys))
         if bool(np.any(differs)):
-            self.dictionary.tables.truncate(tables)
-            self.dictionary.shapes.truncate(shapes)
+            self.dictionary.tables.truncate(table_count)
+            self.dictionary.shapes.truncate(shape_count)
             number = int(frame.numbers[differs][0])
             raise BulkRejectedError(
                 BulkRejectionReason.SERIES_CONFLICT,
                 f"number {number} means another series in boot {header.boot!r} already",
             )
         sender = self.senders.touch(header.host, header.boot, header.zone, at)
-        if not bool(np.any(before == UNKNOWN)):
+        if not bool(np.any(registered_ids == UNKNOWN)):
             return RegisteredFrame(None, 0)
         self.senders.register(sender, frame.numbers, self.dictionary.register(keys))
         return RegisteredFrame(body, len(self.dictionary) - size)

@@ -1,7 +1,8 @@
-"""Serialise the bulk counters' state, so that a restart need not replay the log from its beginning (pure).
+"""Serialise the bulk counters' state, so that a restart need not replay the whole write-ahead log (pure).
 
-A checkpoint has two files: *names* (the series dictionary, rewritten only when it has grown) and *state* (senders and
-open intervals). Each ends with its CRC32.
+A checkpoint consists of two files, each ending with its CRC32. The *names* file holds the dictionary of all series, and
+is rewritten only when the dictionary has grown. The *state* file holds the senders and the counts of the intervals that
+are still in memory.
 """
 
 import zlib
@@ -23,7 +24,11 @@ T = TypeVar("T")
 
 
 class NamesFile(msgspec.Struct, frozen=True, kw_only=True):
-    """The stored series dictionary: table names one per line, shapes, and the key of every series in id order."""
+    """The stored form of a :class:`collector.bulk.dictionary.SeriesDictionary`.
+
+    ``tables`` has one table name per line. ``shapes`` lists the distinct combinations of all other dimensions. ``keys``
+    has one 64-bit integer per series, in id order, which combines a table index and a shape index.
+    """
 
     tables: str
     shapes: list[tuple[str | None, ...]]
@@ -31,7 +36,7 @@ class NamesFile(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SenderState(msgspec.Struct, frozen=True, kw_only=True):
-    """The stored state of one sender; ``ids`` holds the series id for each of its numbers."""
+    """The stored form of a :class:`collector.bulk.senders.TrackedSender`, whose docstring explains the fields."""
 
     host: str
     boot: str

@@ -1,6 +1,8 @@
-"""In-memory counts of an open interval of bulk counters, as arrays indexed by series id (pure).
+"""In-memory request counts of one five-minute interval of the bulk counters (pure).
 
-There is one array for each *place* (an outcome or a latency bucket) that has been counted at all.
+There is one numpy array, called a column, for each outcome or latency bucket that has occurred, indexed by series id.
+For example, ``columns["timeout"][7]`` is the number of timeouts of series 7. The wire format calls a column's name its
+``place``.
 """
 
 from collections.abc import Iterable
@@ -30,8 +32,8 @@ class IntervalCounts:
 
     def merge(self, other: "IntervalCounts") -> None:
         """Add all counts of ``other``."""
-        for place, column in other.columns.items():
-            self._ensure_column(place, len(column))[: len(column)] += column
+        for column_name, column in other.columns.items():
+            self._ensure_column(column_name, len(column))[: len(column)] += column
 
     def _ensure_column(self, place: str, size: int) -> Column:
         column = self.columns.get(place)
@@ -45,7 +47,7 @@ class IntervalCounts:
 
     def select(self, ids: NDArray[Any]) -> dict[str, Column]:
         """Return the counts of ``ids`` in each column, in the ledger's column order."""
-        return {place: _select_counts(column, ids) for place, column in self.sorted_columns()}
+        return {column_name: _select_counts(column, ids) for column_name, column in self.sorted_columns()}
 
     def sorted_columns(self) -> Iterable[tuple[str, Column]]:
         """Return the columns in the ledger's order: outcomes, then latency buckets."""
@@ -61,7 +63,7 @@ class IntervalCounts:
 
     def copy(self) -> "IntervalCounts":
         """Return a deep copy."""
-        return IntervalCounts({place: column.copy() for place, column in self.columns.items()})
+        return IntervalCounts({column_name: column.copy() for column_name, column in self.columns.items()})
 
 
 def _select_counts(column: Column, ids: NDArray[Any]) -> Column:

@@ -1,9 +1,14 @@
-"""Compact map between series and ids for bulk counters: tens of bytes a series, not half a kilobyte (pure).
+"""Map the millions of series of the bulk counters to integer ids, using little memory (pure).
 
-A series is a table and a *shape*: all its other dimensions together. Shapes are few, so each is a tuple of strings
-stored once. Table names are stored once each in a Python dict, whose keyed hashes prevent deliberate collisions. A
-series is then one 64-bit key, ``table << 32 | shape``. The keys are kept sorted, so bisection finds a key or all series
-of a table. Ids count from 0 in order of registration and never change.
+A series is one combination of dimensions (table, host, zone, operation, …). As a Python object it takes half a
+kilobyte; here it takes tens of bytes.
+
+Each series is split into its table name and its *shape*, the tuple of all its other dimensions. Each distinct name and
+shape is stored once and given a number. A series is then a single 64-bit *key*, ``table << 32 | shape``. The keys are
+kept sorted, so a binary search finds one series or all series of a table. Ids count from 0 in order of registration and
+never change.
+
+Table names are looked up in a Python dict, whose randomised hashes prevent deliberate collisions.
 """
 
 from collections.abc import Iterable, Sequence
@@ -135,8 +140,8 @@ def build_series(shape: Sequence[str | None], table: str) -> Series:
     """Build a :class:`Series` from a shape and a table name."""
     dimensions: dict[str, Any] = {}
     for name, value in zip(DIMENSIONS, shape, strict=True):
-        kind = _KINDS.get(name)
-        dimensions[name] = value if value is None or kind is None else kind(value)
+        enum_type = _KINDS.get(name)
+        dimensions[name] = value if value is None or enum_type is None else enum_type(value)
     return Series(table=table, **dimensions)
 
 

@@ -1,9 +1,17 @@
-"""The write-ahead log of the bulk counters, which also serves as their feed to the alarm engine (shell).
+"""The write-ahead log of the bulk counters, which the alarm engine also reads as its feed (shell).
 
-Each segment ``log-<number>.bin`` is a sequence of records: ``magic "5NL1", u32 crc, u64 length, u64 durable``, then an
-accepted frame. ``durable`` is how many bytes of the segment were on disk when the record was written. A crash can tear
-only what was written after that point. So an unreadable record is damage if a later readable record says that it was
-durable; damage is reported, never truncated. Only :meth:`CounterLog.read` may be called from another thread.
+The log stores *frames*, the binary messages in which senders post request counts. Each frame of counts is also a feed
+entry, and has a sequential number, its *cursor*.
+
+The log is split into segment files, ``log-<number>.bin``. Each is a sequence of records: ``magic "5NL1", u32 crc, u64
+length, u64 durable``, followed by one frame. ``durable`` is the number of bytes of the segment that were already synced
+when the record was written.
+
+That field distinguishes a crash from corruption. A crash can only leave unsynced bytes incomplete, and those are
+truncated at startup. If a later record shows that an unreadable record had been synced, the file is corrupt: the log
+raises an error and truncates nothing.
+
+Only :meth:`CounterLog.read` may be called from another thread.
 """
 
 import os

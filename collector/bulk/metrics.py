@@ -1,4 +1,4 @@
-"""Prometheus metrics about the ingestion and storage of bulk counters (shell)."""
+"""Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell)."""
 
 from typing import TYPE_CHECKING
 
@@ -23,21 +23,21 @@ class BulkMetrics:
             return Gauge(f"collector_counters_{name}", about, registry=registry)
 
         self.bodies = counter("bodies", "Frames by result: accepted, registered, duplicate, refused.", "result")
-        self.refused = counter("refused", "Frames not taken, by reason.", "reason")
-        self.samples = counter("samples", "Increments counted.")
-        self.sealed = counter("intervals_sealed", "Versions of intervals sealed: first, reopened.", "kind")
+        self.refused = counter("refused", "Frames rejected, by reason.", "reason")
+        self.samples = counter("samples", "Increments in accepted frames.")
+        self.sealed = counter("intervals_sealed", "Interval versions sealed, by kind: first, reopened.", "kind")
         self.commit_seconds = Histogram(
             "collector_counters_commit_seconds",
-            "Checking, logging, fsync and counting of one group of frames.",
+            "Time to validate, log, sync and count one group of frames.",
             buckets=_COMMIT_BUCKETS,
             registry=registry,
         )
-        self.series = gauge("series", "Series in the dictionary.")
+        self.series = gauge("series", "Number of registered series.")
         self.open_intervals = gauge("open_intervals", "Intervals that are not sealed.")
-        self.log_bytes = gauge("log_bytes", "Bytes of the log, the feed's retention among them.")
+        self.log_bytes = gauge("log_bytes", "Size of the write-ahead log, including segments kept for the feed.")
         self.feed_newest = gauge("feed_newest_cursor", "Cursor of the newest durable entry.")
-        self.missing = gauge("missing_batches", "Batches that senders have numbered and that have not arrived.")
-        self.dropped = gauge("dropped", "Increments that senders say they had to give up.")
+        self.missing = gauge("missing_batches", "Batches missing from senders' sequence numbers.")
+        self.dropped = gauge("dropped", "Counts that senders report having discarded.")
         self.writable = gauge("writable", "1 when the last write succeeded.")
         for reason in BulkRejectionReason:
             self.refused.labels(reason.value)

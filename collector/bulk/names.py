@@ -1,6 +1,9 @@
-"""Validate a names frame, in which a sender of bulk counters defines the series behind its numbers (pure).
+"""Validate a "names" frame, the message in which a sender of bulk counters declares its series (pure).
 
-The whole frame is checked before anything is stored. A series is a table plus a *shape*: all its other dimensions.
+To keep messages small, a sender refers to each series by a number. It first sends a names frame that says, for example,
+"number 7 is table ``orders``, zone ``az1``, operation ``write``". The whole frame is checked before anything is stored.
+
+A series is split into its table name and its *shape*, the tuple of all its other dimensions.
 """
 
 from dataclasses import dataclass

@@ -37,8 +37,9 @@ class _PendingBatch:
 
 
 class Outgoing:
-    """The unsent counts and unacknowledged batches of one process run (``boot``) of a sender.
+    """The unsent counts and unacknowledged batches of one sender; ``boot`` is a unique id of its process run.
 
+    Batches refer to series by number, so each series is registered with the collector before its first batch is sent.
     ``dropped`` is the sum of the increments discarded because the buffer was full or the collector rejected them.
     """
 
@@ -50,7 +51,7 @@ class Outgoing:
         self._counts = IntervalCounts()
         self._batches: deque[_PendingBatch] = deque()
         self._sequence = 0
-        self._registered = 0  # the collector knows all lower numbers, except those in ``_unknown``
+        self._registered = 0  # the collector knows all lower numbers, except those in the ranges below
         self._unknown: deque[Range] = deque()
         self._offered: Range | None = None
         self.dropped = 0
@@ -110,7 +111,10 @@ class Outgoing:
         return encode(header, arrays)
 
     def _enforce_size_limit(self, sent_at: float) -> None:
-        """Empty the oldest batches while the buffer is too large; they keep their numbers and report the loss."""
+        """Discard the counts of the oldest batches while the buffer is too large.
+
+        Each emptied batch is still sent under its sequence number, and reports how much was lost.
+        """
         size = sum(len(batch.body) for batch in self._batches)
         for batch in self._batches:
             if size <= self._kept_bytes_max:

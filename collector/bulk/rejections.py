@@ -1,4 +1,4 @@
-"""The reasons for rejecting a frame of bulk counters, with their HTTP statuses (pure)."""
+"""The reasons for rejecting a posted message (a *frame*) of bulk counters, with their HTTP statuses (pure)."""
 
 from enum import StrEnum
 from typing import Any

@@ -1,9 +1,11 @@
-"""Write and read finished intervals of bulk counters as self-describing Parquet files, one per version (shell).
+"""Write and read finished five-minute intervals of bulk counters as Parquet files (shell).
 
-``sealed/<start>-v<version>-<cursor>.parquet`` holds all counts of the interval up to that feed cursor, with the
-dimensions by name so that any tool can read it. A file is never changed; late counts make the next version. Rows are
-sorted by series id in row groups of 32,768, so the statistics of the first column locate the few rows of one table
-without reading the rest.
+Writing an interval to a file is called *sealing* it. A file is never changed: if counts arrive late, the interval is
+written again as a new file with the next *version* number.
+
+Files are named ``sealed/<start>-v<version>-<cursor>.parquet``, where the cursor is the number of the last log entry
+included. They spell out each series' dimensions, so that any tool can read them. Rows are sorted by series id in row
+groups of 32,768. A query about one table can therefore use the row groups' statistics to skip most of the file.
 """
 
 import os
@@ -104,12 +106,12 @@ class SealedIntervals:
         sealed = self.newest[start]
         with pq.ParquetFile(sealed.path, metadata=self._get_metadata(sealed.path)) as file:
             groups = _find_row_groups(file.metadata, ids)
-            places = _list_count_columns(file)
-            columns = ["series", *(COLUMN_OF[place] for place in places)]
+            column_names = _list_count_columns(file)
+            columns = ["series", *(COLUMN_OF[place] for place in column_names)]
             table = file.read_row_groups(groups, columns=columns, use_threads=False)
         series = table["series"].to_numpy()
         is_requested = np.isin(series, ids)
-        counts = {place: table[COLUMN_OF[place]].to_numpy()[is_requested] for place in places}
+        counts = {place: table[COLUMN_OF[place]].to_numpy()[is_requested] for place in column_names}
         return sealed.version, counts, series[is_requested]
 
     def read_outcomes(self, start: int) -> IntervalCounts:
@@ -177,12 +179,12 @@ def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) ->
 
 def _read_counts(path: Path, wanted: tuple[str, ...] = PLACES) -> IntervalCounts:
     with pq.ParquetFile(path) as file:
-        places = [place for place in _list_count_columns(file) if place in wanted]
-        read = file.read(columns=["series", *(COLUMN_OF[place] for place in places)], use_threads=False)
+        column_names = [place for place in _list_count_columns(file) if place in wanted]
+        read = file.read(columns=["series", *(COLUMN_OF[place] for place in column_names)], use_threads=False)
     series = read["series"].to_numpy()
     size = int(series[-1]) + 1 if len(series) else 0
     counts = IntervalCounts()
-    for place in places:
+    for place in column_names:
         counts.add(place, series, read[COLUMN_OF[place]].to_numpy(), size)
     return counts
 

@@ -1,6 +1,7 @@
-"""The collector's state for each sender of bulk counters: batches received, and series ids of its numbers (pure).
+"""Track each sender of bulk counters: which batches have arrived, and what its series numbers mean (pure).
 
-Each sender numbers its series itself; the collector translates those numbers to its own ids.
+Each sender numbers its series itself, so number 7 means different series for different senders. The collector keeps one
+array per sender that translates the sender's *numbers* into the collector's own series *ids*.
 """
 
 from dataclasses import dataclass, field
@@ -26,7 +27,12 @@ REPORTED_RANGES_MAX = 100
 
 @dataclass(slots=True)
 class TrackedSender:
-    """One process run (``boot``) of a sending host. ``ids[number]`` is the series id for each of its numbers."""
+    """One process run of a sending host.
+
+    ``boot`` is the random id of that run. ``seen`` holds the ranges of batch sequence numbers received, and ``last_at``
+    the time of the last message. ``dropped`` is the sum of the counts that the sender reports having discarded.
+    ``ids[number]`` is the collector's series id for each of the sender's series numbers.
+    """
 
     host: str
     boot: str

@@ -1,8 +1,11 @@
-"""Durable storage of bulk counters: log, checkpoint and sealed intervals, and the state rebuilt from them (shell).
+"""Durable storage of the bulk counters, and recovery of their in-memory state after a restart (shell).
 
-The folder holds ``log-*.bin``, ``state-<segment>.bin``, ``names-*.bin`` (:mod:`collector.bulk.checkpoint`) and
-``sealed/``. Methods block; each belongs either to the writer's thread or to the housekeeping thread, as marked below
-(:mod:`collector.bulk.writer`).
+Accepted counts are first appended to a write-ahead log (``log-*.bin``). A checkpoint (``state-<segment>.bin`` and
+``names-*.bin``) saves the in-memory state, so that a restart replays only the newer part of the log. A finished
+five-minute interval is *sealed*: its counts move from memory to a Parquet file in ``sealed/``.
+
+All methods block. :mod:`collector.bulk.writer` calls each either on the writer's thread or on the housekeeping thread,
+as marked below.
 """
 
 import logging
@@ -33,7 +36,11 @@ class PendingCheckpoint:
 
 
 class CounterStore:
-    """The bulk counters in memory and on disk. Acknowledged counts survive kill -9."""
+    """The bulk counters in memory and on disk. Acknowledged counts survive kill -9.
+
+    ``admission`` is the in-memory state. ``sealing`` holds the counts of the intervals that are being written to a
+    file, by start time. ``first_segment`` is the first log segment that the newest checkpoint does not cover.
+    """
 
     def __init__(self, folder: Path, limits: AdmissionLimits) -> None:
         self._folder = folder

@@ -1,4 +1,10 @@
-"""Async writer of bulk counters: concurrent frames share one fsync, and a loop seals and checkpoints (shell)."""
+"""Async interface to the storage of bulk counters, and its background housekeeping (shell).
+
+The HTTP handler submits each posted message (a *frame*) here. One thread writes them, and frames that arrive together
+share one fsync. A background loop *seals* finished five-minute intervals, which means writing them to Parquet files. It
+also writes checkpoints and deletes expired files. Counts that arrive late reopen an interval, which is then sealed
+again as a new version.
+"""
 
 import asyncio
 import logging
@@ -201,7 +207,11 @@ class CounterWriter:
             )
 
     def _find_due(self, at: float) -> list[int]:
-        """Return the finished intervals to seal: new ones at once, reopened ones each minute or near the limit."""
+        """Return the starts of the finished intervals to seal now.
+
+        An interval that has never been sealed is due at once. An interval reopened by late counts is due once a minute,
+        or sooner if the number of open intervals is close to its limit.
+        """
         open_starts = list(self.store.admission.open_intervals)
         finished = sorted(s for s in open_starts if s + INTERVAL_SECONDS + self._settings.seal_after_seconds <= at)
         reseal = at - self._resealed_at >= RESEAL_SECONDS or len(open_starts) >= OPEN_INTERVALS_MAX - 2

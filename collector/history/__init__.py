@@ -1,1 +1,5 @@
-"""The ledger's long-term history: hourly Parquet files by date and zone, in a folder or an object store."""
+"""The ledger's long-term history: hourly Parquet files by date and zone, in a folder or an object store.
+
+The collector exports finished five-minute intervals of request counts from its SQLite file (the ledger) to these files,
+and reads them back to answer queries about older data.
+"""

@@ -1,7 +1,10 @@
-"""Convert sealed ledger intervals to Arrow tables and Parquet bytes for the history, and back (pure).
+"""Convert the ledger's finished intervals to Arrow tables and Parquet bytes for the history, and back (pure).
 
-There are two kinds of table: one with a row for each series and interval, and roll-ups, which are summed by table or by
-zone and endpoint.
+The ledger holds a five-minute interval as a numpy array (``Table``) of series ids, flags and counts. The Parquet files
+replace each id with the series' dimensions (table, host, operation, …), so that any tool can read them.
+
+Two kinds of Arrow table are built. An interval table has one row for each series and interval. A *roll-up* sums those
+rows into groups, either by table or by zone and endpoint.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -36,7 +39,12 @@ class IntervalSlice:
 
 
 class DimensionCodes:
-    """Integer codes for each dimension of every series, indexed by series id (from 1); grows with the ledger."""
+    """Dictionary encoding of the dimensions of all series, so that Arrow columns can be built with numpy alone.
+
+    Each distinct value of a dimension gets an integer code. For example, if series 1 and 3 are in ``az1`` (code 0) and
+    series 2 is in ``az2`` (code 1), then ``codes("zone")[1:]`` is ``[0, 1, 0]``. Series ids count from 1. The group
+    that a series belongs to in each roll-up is encoded in the same way.
+    """
 
     def __init__(self) -> None:
         self._count = 0
@@ -62,6 +70,7 @@ class DimensionCodes:
         self._arrays = {}
 
     def _append_code(self, name: str, value: object) -> bool:
+        """Append the code of ``value`` to the dimension ``name``; return whether the value is new."""
         known = self._values[name]
         is_new = value not in known
         self._codes[name].append(known.setdefault(value, len(known)))
@@ -149,8 +158,8 @@ def _select_zone(dimensions: DimensionCodes, interval: IntervalSlice, code: int)
 
 def _build_interval_table(dimensions: DimensionCodes, ledger: str, slices: Sequence[IntervalSlice]) -> pa.Table:
     rows = _merge_slices(slices, dimensions.ranks())
-    numbers = rows.table[0]
-    arrays = {name: dimensions.column(name, dimensions.codes(name)[numbers]) for name in DIMENSIONS}
+    series_ids = rows.table[0]
+    arrays = {name: dimensions.column(name, dimensions.codes(name)[series_ids]) for name in DIMENSIONS}
     return _assemble_table(arrays, ledger, rows, COUNT_COLUMNS)
 
 
@@ -162,13 +171,13 @@ def build_rollup_table(dimensions: DimensionCodes, ledger: str, kind: str, slice
         for interval in slices
     ]
     rows = _merge_slices(rolled, dimensions.ranks(kind))
-    numbers = rows.table[0]
+    group_numbers = rows.table[0]
     arrays = {
-        name: dimensions.column(name, dimensions.group_codes(kind, name)[numbers])
+        name: dimensions.column(name, dimensions.group_codes(kind, name)[group_numbers])
         for name in ROLLUPS[kind]
         if name != "at_node"
     }
-    arrays["at_node"] = pa.array(dimensions.at_node(kind)[numbers])
+    arrays["at_node"] = pa.array(dimensions.at_node(kind)[group_numbers])
     return _assemble_table(arrays, ledger, rows, OUTCOME_COLUMNS)
 
 
@@ -186,9 +195,9 @@ def _merge_slices(slices: Sequence[IntervalSlice], ranks: Ints) -> _SortedRows:
     slice_indices = np.repeat(np.arange(len(slices)), [interval.table.shape[1] for interval in slices])
     table = np.concatenate([interval.table for interval in slices], axis=1)
     order = np.argsort(ranks[table[0]] * len(slices) + slice_indices, kind="stable")
-    slots = slice_indices[order]
-    starts = np.array([interval.start for interval in slices], dtype=np.int64)[slots]
-    versions = np.array([interval.version for interval in slices], dtype=np.int64)[slots]
+    sorted_slice_indices = slice_indices[order]
+    starts = np.array([interval.start for interval in slices], dtype=np.int64)[sorted_slice_indices]
+    versions = np.array([interval.version for interval in slices], dtype=np.int64)[sorted_slice_indices]
     return _SortedRows(table[:, order], starts, versions)
 
 
@@ -238,11 +247,11 @@ def to_numpy(column: pa.ChunkedArray | pa.Array) -> NDArray[Any]:
     data = array.buffers()[1]
     if pa.types.is_boolean(array.type):
         return _unpack_bits(data, array)
-    kind = np.dtype(np.int64 if pa.types.is_timestamp(array.type) else str(array.type))
+    dtype = np.dtype(np.int64 if pa.types.is_timestamp(array.type) else str(array.type))
     return (
-        np.frombuffer(data, kind, count=len(array), offset=array.offset * kind.itemsize)
+        np.frombuffer(data, dtype, count=len(array), offset=array.offset * dtype.itemsize)
         if len(array)
-        else np.zeros(0, kind)
+        else np.zeros(0, dtype)
     )
 
 
@@ -285,7 +294,7 @@ def to_ledger_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table
     """Convert Arrow tables by zone to a list of series and a ledger table whose first column is an index into it."""
     import msgspec  # noqa: PLC0415
 
-    names: dict[Series, int] = {}
+    index_by_series: dict[Series, int] = {}
     pieces: list[Table] = []
     for zone, zone_table in tables.items():
         columns = [zone_table[name].to_pylist() for name in DIMENSIONS]
@@ -294,14 +303,14 @@ def to_ledger_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table
         for index, values in enumerate(zip(*columns, strict=True)):
             if values not in seen:
                 series = msgspec.convert({**dict(zip(DIMENSIONS, values, strict=True)), "zone": zone}, Series)
-                seen[values] = names.setdefault(series, len(names))
+                seen[values] = index_by_series.setdefault(series, len(index_by_series))
             ids[index] = seen[values]
         flags = (
             zone_table["recused"].to_numpy().astype(np.int64) * RECUSED + zone_table["excluded"].to_numpy() * EXCLUDED
         )
         pieces.append(np.array([ids, flags, *(zone_table[name].to_numpy() for name in COUNT_COLUMNS)], dtype=np.int64))
     table = np.concatenate(pieces, axis=1) if pieces else np.zeros((COLUMNS, 0), dtype=np.int64)
-    return list(names), table
+    return list(index_by_series), table
 
 
 def argsort_rows(table: pa.Table, names: Sequence[str]) -> Ints:

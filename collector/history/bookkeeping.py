@@ -1,4 +1,9 @@
-"""Track in the ledger's SQLite file which sealed versions are in the Parquet history, under which manifest (shell)."""
+"""Track in the ledger's SQLite file which intervals have been exported to the Parquet history (shell).
+
+A finished five-minute interval is *sealed* as version 1, and each later correction makes a further version. The
+``exports`` table lists the versions that have been exported. The ``manifests`` table lists the history's manifests, the
+JSON files that name the Parquet files written for an hour or a day.
+"""
 
 import sqlite3
 from collections.abc import Iterator
@@ -35,13 +40,13 @@ def find_hour_to_export(
     Late versions wait until the newest is ``gather`` seconds old, so that late data does not produce many files.
     """
     open_hours = {hour_of(start) for start in _find_open_starts(database)}
-    versions: dict[int, float] = {}
+    last_sealed_at: dict[int, float] = {}
     for start, _, sealed_at in database.execute(
         f"{_NOT_EXPORTED} AND start >= ?", (hour_of(int(oldest)) + HOUR_SECONDS,)
     ):
         hour = hour_of(start)
-        versions[hour] = max(versions.get(hour, 0.0), sealed_at)
-    for hour, newest in sorted(versions.items()):
+        last_sealed_at[hour] = max(last_sealed_at.get(hour, 0.0), sealed_at)
+    for hour, newest in sorted(last_sealed_at.items()):
         is_over = hour + HOUR_SECONDS + seal_after <= at
         exported = database.execute(
             "SELECT 1 FROM exports WHERE start BETWEEN ? AND ?", (hour, hour + HOUR_SECONDS - 1)
@@ -53,6 +58,7 @@ def find_hour_to_export(
 
 
 def _find_open_starts(database: sqlite3.Connection) -> Iterator[int]:
+    """Yield the starts of the intervals that have counts but have never been sealed."""
     after = -1
     while True:
         (start,) = database.execute("SELECT min(start) FROM running WHERE start > ?", (after,)).fetchone()

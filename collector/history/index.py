@@ -1,8 +1,12 @@
-"""A small SQLite index of the Parquet history: availability counts per file for each table, zone and endpoint (shell).
+"""A small SQLite index that speeds up availability queries on the Parquet history (shell).
 
-A query about 30 days then reads thirty adjacent rows and no Parquet. Everything here is derived from the history's
-files: missing entries are rebuilt from them, and a damaged index is discarded. The manifests are cached here too, so
-that a starting collector need not read a thousand small files.
+The history's files are listed in *manifests*, one for each hour or day written. For each manifest, the index stores the
+summed counts of every *subject*: a table, zone or endpoint whose availability can be queried. A query about 30 days
+then reads thirty adjacent rows and opens no Parquet file.
+
+Everything here is derived from the history's files: missing entries are rebuilt from them, and a damaged index is
+discarded. The manifests themselves are cached here too, so that a starting collector need not read a thousand small
+files.
 """
 
 import contextlib

@@ -1,16 +1,20 @@
 """File paths and column names of the Parquet history, as documented in ``docs/internals/ledger.md`` (pure).
 
-::
+The history is the long-term store of the ledger's request counts. ``LEDGER`` below is the ledger's name::
 
     intervals/date=2026-11-24/zone=az1/13-LEDGER-1.parquet   every series of the hour 13:00–14:00 UTC
-    hourly/tables/date=2026-11-24/13-LEDGER-1.parquet         the same, added up by table
-    hourly/cells/date=2026-11-24/13-LEDGER-1.parquet          the same, added up by zone and endpoint
-    daily/tables/date=2026-11-24/LEDGER-1.parquet             a whole day's newest versions, by table
-    daily/cells/date=2026-11-24/LEDGER-1.parquet
-    manifests/date=2026-11-24/13-LEDGER-1.json                written last: what no manifest names does not exist
-    manifests/date=2026-11-24/day-LEDGER-1.json
+    hourly/tables/date=2026-11-24/13-LEDGER-1.parquet        that hour, summed by table
+    hourly/cells/date=2026-11-24/13-LEDGER-1.parquet         that hour, summed by zone and endpoint
+    daily/tables/date=2026-11-24/LEDGER-1.parquet            the whole day, summed by table
+    daily/cells/date=2026-11-24/LEDGER-1.parquet             the whole day, summed by zone and endpoint
+    manifests/date=2026-11-24/13-LEDGER-1.json               the list of the hour's files
+    manifests/date=2026-11-24/day-LEDGER-1.json              the list of the day's files
 
-The last number grows with each file of the hour: a late version is a new file beside the old ones.
+The summed files are called *roll-ups*. A *manifest* is written after the files that it lists, and readers ignore files
+that no manifest lists.
+
+Files are never changed. If an interval's counts are corrected later, the new version goes into a new file beside the
+old ones, with the next number at the end of its name. A daily roll-up holds only the newest versions.
 """
 
 import datetime as dt
@@ -24,9 +28,9 @@ from fivenines_core.wire.counts import LATENCY_COLUMNS, OUTCOME_COLUMNS
 
 HOUR_SECONDS, DAY_SECONDS = 3600, 86400
 NO_ZONE = "_none"
-"""The partition of series without a zone.
+"""The folder name used for series that have no zone.
 
-Hive's default name yields a null, which pandas cannot read in a dictionary.
+Hive's default name for a missing value is read as null, which pandas cannot load into a dictionary column.
 """
 
 DIMENSIONS: tuple[str, ...] = (

@@ -1,7 +1,7 @@
 """The manifest format: a checksummed list of the history's Parquet files for one hour or day (pure).
 
-A ledger's manifests are numbered and each holds the digest of the previous one, so that changing, removing or inserting
-one is detected.
+The history is the long-term store of the ledger's request counts. A ledger's manifests are numbered, and each holds the
+digest of the previous one. This hash chain reveals any manifest that was changed, removed or inserted.
 """
 
 import hashlib
@@ -21,7 +21,11 @@ class ManifestError(ValueError):
 
 
 class SealedVersion(msgspec.Struct, frozen=True, forbid_unknown_fields=True, array_like=True):
-    """One version of an interval in the files; ``rows`` is its row count over all zones (0: sealed as empty)."""
+    """One version of a five-minute interval that the files contain.
+
+    Version 1 is made when the interval is finalised (*sealed*), and each correction makes another; ``cause`` says why.
+    ``rows`` is the row count over all zones, which is 0 for an interval without data.
+    """
 
     start: int
     version: int
@@ -74,7 +78,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     def files_of_kind(self, kind: str) -> list[ManifestFile]:
         """Return the manifest's files of one kind."""
-        return [part for part in self.parts if part.kind == kind]
+        return [file for file in self.parts if file.kind == kind]
 
 
 _DECODER = msgspec.json.Decoder(Manifest)

@@ -1,7 +1,12 @@
-"""Choose the history files to read for a query, so that each interval is read once, at the right version (pure).
+"""Choose which Parquet files of the history to read for a query (pure).
 
-That is the newest version, or the newest up to a requested one. The choice is made from manifests, which list the files
-of an hour or a day. Daily roll-ups (pre-summed files) are preferred where they are up to date.
+The history may hold several *versions* of a five-minute interval, because late data or a correction is written as a new
+version in a new file. A query must read each interval exactly once: at its newest version, or at the newest up to a
+requested one. For example, if 13:05 was corrected, it is read from the second file of that hour, and the other
+intervals from the first.
+
+The choice is made from *manifests*, which list the files of an hour or a day and the versions in them. Daily roll-ups
+(pre-summed files) are preferred to hourly ones where they are up to date.
 """
 
 from collections.abc import Iterable
@@ -17,7 +22,11 @@ Wanted = dict[int, int]
 
 @dataclass(frozen=True, slots=True)
 class PlannedRead:
-    """The interval versions (``wanted``) to read from a manifest's files; ``whole`` means that they hold no others."""
+    """A planned read of one manifest's files.
+
+    ``wanted`` gives the version to read of each interval. ``whole`` is true if the files hold nothing else, so that
+    their rows need no filtering.
+    """
 
     manifest: Manifest
     wanted: Wanted
@@ -96,7 +105,9 @@ class ManifestCatalog:
                 in_span = wanted
             else:
                 in_span = {s: v for s, v in wanted.items() if first <= s < end and s not in leave}
-            daily = next((m for m, held in reversed(self._days.get((ledger, day), ())) if held == wanted), None)
+            daily = next(
+                (m for m, day_versions in reversed(self._days.get((ledger, day), ())) if day_versions == wanted), None
+            )
             if daily is None:
                 reads += self.plan_hours(ledger, in_span)
             elif in_span:

@@ -1,7 +1,11 @@
-"""Query the ledger's Parquet history: one sealed interval, totals, or availability counts (shell).
+"""Query the Parquet history, the long-term store of the ledger's request counts (shell).
 
-Totals come from roll-ups (files summed by table, or by zone and endpoint). Availability comes from a SQLite index of
-those files where possible. Manifests list the files that exist.
+It serves the rows of one five-minute interval, totals over a time span, and availability counts. Totals come from
+*roll-ups*, files that are pre-summed by table or by zone and endpoint. Availability comes from a SQLite index of the
+roll-ups where possible.
+
+The files are found through *manifests*, JSON files that list what was written for an hour or a day. An interval that
+was corrected exists in several *versions*; :mod:`collector.history.plan` chooses the one to read.
 """
 
 import logging
@@ -115,8 +119,8 @@ class History:
         missing = [read for digest, read in wanted.items() if digest not in indexed]
         if missing:
             newest = max(missing, key=lambda read: read.manifest.start).manifest
-            by_name = self.read_subject_counts(newest)
-            self._use_index(lambda index: index.add_counts(newest, by_name))
+            counts_by_subject = self.read_subject_counts(newest)
+            self._use_index(lambda index: index.add_counts(newest, counts_by_subject))
         elif obsolete := indexed - wanted.keys():
             self._use_index(lambda index: index.forget(obsolete))
         return bool(missing)
@@ -137,11 +141,11 @@ class History:
             return None
 
     def read_subject_counts(self, source: Manifest) -> dict[str, list[PartialCounts]]:
-        """Read a manifest's roll-ups and return the partial availability counts of every subject in them."""
+        """Read a manifest's roll-ups and return the availability counts of each table, zone and endpoint in them."""
         counts: dict[str, list[PartialCounts]] = {}
         for kind in ROLLUPS:
             everything = PlannedRead(source, {}, whole=True)
-            tables = [self._read(part.path, _COLUMNS[kind], {}, everything) for part in source.files_of_kind(kind)]
+            tables = [self._read(file.path, _COLUMNS[kind], {}, everything) for file in source.files_of_kind(kind)]
             for totals in (table_to_totals(kind, table) for table in tables if table.num_rows):
                 counts |= split_by_subject(totals)
         return counts
@@ -168,8 +172,8 @@ class History:
 
     def add(self, written: Manifest) -> None:
         """Add a manifest that this process has just written."""
-        naming = layout.day_manifest_path if written.seconds == DAY_SECONDS else layout.hour_manifest_path
-        path = naming(written.start, written.ledger, written.number)
+        build_path = layout.day_manifest_path if written.seconds == DAY_SECONDS else layout.hour_manifest_path
+        path = build_path(written.start, written.ledger, written.number)
         with self._lock:
             if path not in self._loaded_paths:
                 self.catalog.add(path, written)
@@ -180,11 +184,11 @@ class History:
         """Return one sealed version of an interval: its series, and a table whose first column indexes them."""
         zones: dict[str, pa.Table] = {}
         for read in self.catalog.plan_hours(ledger, {start: version}):
-            for part in read.manifest.files_of_kind("intervals"):
-                table = self._read_whole_file(part.path)
+            for file in read.manifest.files_of_kind("intervals"):
+                table = self._read_whole_file(file.path)
                 table = arrow.filter_rows(table, _mask_wanted_rows(table, read)) if table.num_rows else table
                 if table.num_rows:
-                    zones[layout.parse_zone(part.path)] = table
+                    zones[layout.parse_zone(file.path)] = table
         return arrow.to_ledger_table(zones)
 
     def _read_whole_file(self, path: str) -> pa.Table:
@@ -253,7 +257,7 @@ class History:
         )
 
     def _sum_rollups(self, kind: str, reads: Sequence[PlannedRead], where: Mapping[str, str]) -> Totals:
-        jobs = [(part.path, read) for read in reads for part in read.manifest.files_of_kind(kind)]
+        jobs = [(file.path, read) for read in reads for file in read.manifest.files_of_kind(kind)]
         readers = self._quick_readers if where else self._readers
         tables = list(readers.map(lambda job: self._read(job[0], _COLUMNS[kind], where, job[1]), jobs))
         non_empty = [table for table in tables if table.num_rows]
@@ -262,9 +266,9 @@ class History:
         return merge_totals([table_to_totals(kind, pa.concat_tables(non_empty).unify_dictionaries())])
 
     def _sum_latencies(self, reads: Iterable[PlannedRead], where: Mapping[str, str]) -> Totals:
-        """Sum latencies from the per-series files, as no roll-up has them.
+        """Sum latencies from the per-series files, because no roll-up has them.
 
-        Each file is large, so it is summed at once.
+        These files are large, so each is reduced to its sums as soon as it has been read.
         """
 
         def sum_file(job: tuple[str, PlannedRead]) -> Totals:
@@ -272,7 +276,7 @@ class History:
             return merge_totals([table_to_totals("latency", table)]) if table.num_rows else Totals.empty("latency")
 
         hours = [hour for read in reads for hour in self.catalog.plan_hours(read.manifest.ledger, read.wanted)]
-        jobs = [(part.path, read) for read in hours for part in read.manifest.files_of_kind("intervals")]
+        jobs = [(file.path, read) for read in hours for file in read.manifest.files_of_kind("intervals")]
         return merge_totals([Totals.empty("latency"), *self._readers.map(sum_file, jobs)])
 
     def build_day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:

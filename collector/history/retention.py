@@ -1,4 +1,9 @@
-"""Background upkeep of the Parquet history: export sealed hours, write daily roll-ups, delete expired files (shell)."""
+"""Background task that moves the ledger's older counts from SQLite into the Parquet history (shell).
+
+It exports each finished hour, writes pre-summed files (*roll-ups*) for each finished day, deletes exported rows from
+SQLite, deletes expired files and updates the history's index. Each export ends with a *manifest*, a JSON file that
+lists the files written. An interval that is corrected after its export gets a new *version*, which is exported too.
+"""
 
 import asyncio
 import logging
@@ -46,7 +51,7 @@ def open_history(config: CollectorConfig, index: HistoryIndex | None = None) -> 
 
 
 class HistoryMaintainer:
-    """Maintains the history one step per round, so that a backlog blocks nobody.
+    """Maintains the history in small steps, one per round, so that a backlog does not hold up other writes.
 
     Failed storage operations are retried.
     """
@@ -173,15 +178,19 @@ class HistoryMaintainer:
         return self._database
 
     async def _restore_needed_versions(self, at: float) -> None:
-        """Copy back the versions that resealing needs and only the history has: an exclusion may reach back months."""
+        """Copy intervals that need a new version back from the history into SQLite.
+
+        An operator may exclude a time span from the statistics months later, when its rows have already left SQLite.
+        """
         for start, version in (await self._writer.work(Ledger.find_versions_to_restore))[:ROWS_PER_ROUND]:
             name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
-            names, table = await asyncio.to_thread(self._history.read_interval, name, start, version)
+            series_list, table = await asyncio.to_thread(self._history.read_interval, name, start, version)
             await self._writer.work(
-                partial(_restore_if_needed, start=start, version=version, names=names, table=table, at=at)
+                partial(_restore_if_needed, start=start, version=version, names=series_list, table=table, at=at)
             )
 
     async def _delete_local_copies(self, at: float) -> bool:
+        """Delete old rows from SQLite that are also in the history; return whether any were deleted."""
         before = at - max(
             self._config.history.local_seconds, self._config.late_seconds + self._config.seal_after_seconds
         )
@@ -209,13 +218,13 @@ def remove_files(history: History, manifest: Manifest, at: float) -> None:
     """Write the removal marker, then delete the manifest's files."""
     marker = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
     history.store.write(layout.removal_marker_path(_manifest_path(manifest)), marker)
-    for part in manifest.parts:
-        history.store.delete(part.path)
+    for file in manifest.parts:
+        history.store.delete(file.path)
 
 
 def _manifest_path(manifest: Manifest) -> str:
-    naming = layout.day_manifest_path if manifest.seconds == DAY_SECONDS else layout.hour_manifest_path
-    return naming(manifest.start, manifest.ledger, manifest.number)
+    build_path = layout.day_manifest_path if manifest.seconds == DAY_SECONDS else layout.hour_manifest_path
+    return build_path(manifest.start, manifest.ledger, manifest.number)
 
 
 def _run_in_transaction(ledger: Ledger, work: Callable[[sqlite3.Connection], T]) -> T:

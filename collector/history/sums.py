@@ -1,7 +1,10 @@
-"""Convert rows of the history's roll-up files to totals, and split totals by subject (pure).
+"""Convert the history's roll-up files to totals, and compute availability counts from them (pure).
 
-A roll-up holds counts summed by table, or by zone and endpoint. A subject is something whose availability can be
-queried: a table, a zone, an endpoint, a zone and endpoint, or everything.
+A roll-up is a Parquet file of pre-summed request counts. The ``tables`` roll-up sums them by table, and the ``cells``
+roll-up by zone and endpoint.
+
+A *subject* is something whose availability can be queried, such as ``{"table": "orders"}`` or ``{"zone": "az1"}``. It
+can be a table, a zone, an endpoint, a zone and endpoint together, or everything.
 """
 
 import msgspec
@@ -25,14 +28,14 @@ SUBJECTS: dict[str, tuple[tuple[str, ...], ...]] = {
 
 def split_by_subject(totals: Totals) -> dict[str, list[PartialCounts]]:
     """Return the partial availability counts of each subject in ``totals``."""
-    by_name: dict[str, list[PartialCounts]] = {}
+    by_subject: dict[str, list[PartialCounts]] = {}
     for names in SUBJECTS[totals.kind]:
-        wheres = [{name: getattr(key, name) for name in names} for key in totals.keys]
-        subjects = ["" if None in where.values() else subject_key(where) for where in wheres]
+        filters = [{name: getattr(key, name) for name in names} for key in totals.keys]
+        subjects = ["" if None in where.values() else subject_key(where) for where in filters]
         numbers = {subject: number for number, subject in enumerate(sorted(set(subjects) - {""}))}
         by_number = compute_partial_counts(totals, [numbers.get(subject, -1) for subject in subjects])
-        by_name |= {subject: by_number[number] for subject, number in numbers.items() if number in by_number}
-    return by_name
+        by_subject |= {subject: by_number[number] for subject, number in numbers.items() if number in by_number}
+    return by_subject
 
 
 def table_to_totals(kind: str, table: pa.Table) -> Totals:
@@ -62,6 +65,7 @@ def _encode_column(column: pa.ChunkedArray) -> tuple[Ints, list[object]]:
 
 
 def _decode_keys(names: tuple[str, ...], values: list[list[object]], combined: Ints) -> tuple[TotalKey, ...]:
+    """Convert integers that each combine one code per column back to the keys that they stand for."""
     codes = np.unravel_index(combined, [len(column_values) for column_values in values])
     columns = [
         [column_values[code] for code in column_codes.tolist()]

@@ -1,6 +1,7 @@
-"""Write sealed ledger intervals to the history as Parquet files (shell).
+"""Write finished five-minute intervals of the ledger to its long-term history as Parquet files (shell).
 
-Each file is read back and verified. The manifest that lists the files is written last, and only then do they count.
+Each file is read back and verified. Then a *manifest* is written, a JSON file that lists the new files with their
+checksums. Readers ignore files that no manifest lists, so an interrupted write has no effect.
 """
 
 import hashlib
@@ -18,7 +19,10 @@ from collector.ledger.columns import Table
 
 @dataclass(frozen=True, slots=True)
 class SealedTable:
-    """A sealed version of an interval, ready to write; the first column of ``table`` is a series id."""
+    """The final counts of one interval, ready to write; the first column of ``table`` is a series id.
+
+    An interval gets a new ``version`` whenever its counts are corrected; ``cause`` says why this one was made.
+    """
 
     start: int
     version: int
@@ -29,7 +33,10 @@ class SealedTable:
 
 @dataclass(frozen=True, slots=True)
 class ChainPosition:
-    """The position of a ledger's next manifest in its chain: its serial number and the digest of the previous one."""
+    """The position of a ledger's next manifest in the hash chain that links all its manifests.
+
+    ``serial`` is the next manifest's number, and ``previous`` the digest of the manifest before it.
+    """
 
     ledger: str
     serial: int
@@ -59,13 +66,13 @@ class HistoryWriter:
         ordered = sorted(sealed, key=lambda version: (version.start, version.version))
         slices = [IntervalSlice(version.start, version.version, version.table) for version in ordered]
         stem = layout.hour_stem(hour, position.ledger, number)
-        parts = [
+        files = [
             self._write_verified("intervals", layout.intervals_path(hour, zone, stem), table, arrow.INTERVAL_GROUP_ROWS)
             for zone, table in arrow.build_interval_tables(dimensions, position.ledger, slices).items()
         ]
         for kind in layout.ROLLUPS:
             table = arrow.build_rollup_table(dimensions, position.ledger, kind, slices)
-            parts.append(
+            files.append(
                 self._write_verified(kind, layout.hourly_path(kind, hour, stem), table, arrow.ROLLUP_GROUP_ROWS)
             )
         versions = tuple(
@@ -73,7 +80,7 @@ class HistoryWriter:
             for version in ordered
         )
         path = layout.hour_manifest_path(hour, position.ledger, number)
-        return self._write_manifest(path, position, hour, layout.HOUR_SECONDS, number, versions, parts, at)
+        return self._write_manifest(path, position, hour, layout.HOUR_SECONDS, number, versions, files, at)
 
     def write_day(
         self,
@@ -86,14 +93,14 @@ class HistoryWriter:
         at: float,
     ) -> Manifest:
         """Write a day's roll-ups (from :meth:`collector.history.reading.History.build_day_rollups`) and their manifest."""
-        parts = [
+        files = [
             self._write_verified(
                 kind, layout.daily_path(kind, day, position.ledger, number), table, arrow.ROLLUP_GROUP_ROWS
             )
             for kind, table in rollups.items()
         ]
         path = layout.day_manifest_path(day, position.ledger, number)
-        return self._write_manifest(path, position, day, layout.DAY_SECONDS, number, tuple(versions), parts, at)
+        return self._write_manifest(path, position, day, layout.DAY_SECONDS, number, tuple(versions), files, at)
 
     def _write_verified(self, kind: str, path: str, table: pa.Table, group_rows: int) -> ManifestFile:
         data = arrow.encode(table, group_rows=group_rows)

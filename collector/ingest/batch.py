@@ -21,9 +21,10 @@ FUTURE_SECONDS = 300.0
 """The furthest a sender's clock may be ahead; beyond that, its readings would fall in intervals that have not begun."""
 
 LATE_SECONDS = 7 * 86400.0
-"""The maximum age of a reading.
+"""The maximum age of a reading (one series' counts for one second).
 
-A canary's disk spool holds less than this, and senders must be forgotten eventually.
+A canary buffers unsent results for less time than this. Without a limit, the collector would have to remember every
+sender for ever in order to detect duplicates.
 """
 
 
@@ -185,14 +186,16 @@ def decide(batch: Batch, seen: Ranges) -> Accepted | Duplicate:
 
 
 def build_placeholder(batch: Batch, reason: RejectionReason, *, at: float, late_seconds: float = LATE_SECONDS) -> Batch:
-    """Return a stand-in for a rejected batch: same sequence number, its probes counted as unobserved for ``reason``.
+    """Return a stand-in for a rejected batch, with the same sequence number.
 
-    Implausible timestamps are replaced by ``at``. Raises :class:`RejectedError` if the sender's identity is invalid too.
+    It records the batch's probes as *unobserved* (neither good nor bad) for ``reason``. Implausible timestamps are
+    replaced by ``at``. Raises :class:`RejectedError` if the sender's identity is invalid too.
     """
     _check_sender(batch)
 
-    def plausible_interval(told: float) -> int:
-        return interval_of(told if isfinite(told) and at - late_seconds <= told <= at + FUTURE_SECONDS else at)
+    def plausible_interval(timestamp: float) -> int:
+        is_plausible = isfinite(timestamp) and at - late_seconds <= timestamp <= at + FUTURE_SECONDS
+        return interval_of(timestamp if is_plausible else at)
 
     counts: dict[tuple[str, Connection, OperationClass, int], int] = {}
     for reading in batch.readings:

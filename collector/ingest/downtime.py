@@ -1,8 +1,9 @@
-"""Record the collector's downtime as unobserved for customers whose SDK events were lost in it (pure).
+"""Record the gap in customers' data that results from the collector being down (pure).
 
-SDK monitoring events are UDP datagrams without sequence numbers, so the number lost is unknown. But a customer who was
-sending when the collector stopped, and is sending again when it restarts, must have been sending in between. That time
-is reported as one unobserved count for each five-minute interval that it touches, however many events were lost.
+Customers' SDKs send monitoring events as UDP datagrams without sequence numbers, so the number lost is unknown. But if
+a customer was sending just before the collector stopped and just after it restarted, it is assumed to have been sending
+in between. Each five-minute interval of the downtime then gets one *unobserved* count, a marker for missing data that
+is neither good nor bad.
 """
 
 from collections.abc import Mapping

@@ -9,17 +9,22 @@ from fivenines_core.wire.codec import Batch
 
 @dataclass(frozen=True, slots=True)
 class AdmittedBatch:
-    """A batch to be written. If ``refused`` is set, it was rejected for that reason and holds only probe counts."""
+    """A batch to be written to the ledger.
+
+    If ``refused`` is set, the original batch was rejected for that reason. ``batch`` is then a placeholder that only
+    records how many probe results were lost.
+    """
 
     batch: Batch
     refused: RejectionReason | None = None
 
 
 def admit(body: bytes, *, at: float, late_seconds: float) -> AdmittedBatch:
-    """Return the batch or, if it is invalid, a placeholder; raises :class:`RejectedError` if not even that can be built.
+    """Decode and validate a message; return its batch or, if the batch is invalid, a placeholder for it.
 
     The canary cannot be notified of a rejection, because the NATS server has already acknowledged its batch. So the
-    collector itself records the probes as unobserved, under the batch's own sequence number.
+    placeholder keeps the batch's sequence number and records its probes as *unobserved* (neither good nor bad). Raises
+    :class:`RejectedError` if the message cannot be decoded or its sender is invalid.
     """
     batch = ingest.read(body)
     try:

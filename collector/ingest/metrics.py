@@ -26,33 +26,35 @@ class Metrics:
         def histogram(name: str, about: str, buckets: tuple[float, ...]) -> Histogram:
             return Histogram(f"collector_{name}", about, buckets=buckets, registry=registry)
 
-        self.batches = counter("batches", "Batches by what became of them: accepted, duplicate, refused.", "result")
-        self.refused = counter("refused", "Batches not taken, by reason.", "reason")
+        self.batches = counter("batches", "Batches received, by result: accepted, duplicate, refused.", "result")
+        self.refused = counter("refused", "Batches rejected, by reason.", "reason")
         self.readings = counter("readings", "Readings accepted.")
         self.commit_seconds = histogram("commit_seconds", "Duration of a durable commit.", _COMMIT_BUCKETS)
-        self.commit_batches = histogram("commit_batches", "Submissions that shared a commit.", _GROUP_BUCKETS)
+        self.commit_batches = histogram("commit_batches", "Number of submissions per commit.", _GROUP_BUCKETS)
         self.feed_newest = gauge("feed_newest_cursor", "Cursor of the newest durable feed entry.")
         self.feed_lag = gauge(
-            "feed_lag_entries", "How many entries the last reader of the feed was behind when it asked."
+            "feed_lag_entries", "Entries by which the feed's reader was behind at its most recent poll."
         )
-        self.feed_lag_seconds = gauge("feed_lag_seconds", "How long ago a reader last asked for the feed.")
+        self.feed_lag_seconds = gauge("feed_lag_seconds", "Seconds since the feed was last polled.")
         self.clock_held = gauge(
-            "clock_held_seconds", "How far received_at is ahead of the clock, so as not to go back."
+            "clock_held_seconds", "Seconds by which feed timestamps are held ahead of the clock to stay monotonic."
         )
         self.ledger_writable = gauge("ledger_writable", "1 when the last write succeeded.")
-        self.sealed = counter("intervals_sealed", "Versions of intervals sealed: first, reopened, empty.", "kind")
+        self.sealed = counter("intervals_sealed", "Interval versions sealed, by kind: first, reopened, empty.", "kind")
         self.history_files = counter("history_written", "Spans written to the Parquet history: hour, day.", "span")
         self.history_problems = counter("history_problems", "Rounds in which the history could not be written or read.")
-        self.answers = counter("answers", "Answers over HTTP by route and status.", "route", "status")
-        self.connections_refused = counter("connections_refused", "Connections too many or idle too long.", "reason")
-        self.joins = counter(
-            "joins", "Failures that a router was asked about, by its word; or dropped over the budget.", "fate"
+        self.answers = counter("answers", "HTTP responses by route and status.", "route", "status")
+        self.connections_refused = counter(
+            "connections_refused", "Connections dropped: over the limit or idle.", "reason"
         )
-        self.scrape_up = gauge("scrape_up", "1 when the server answered its last scrape.", "target")
-        self.scrapes = counter("scrapes", "Scrapes of servers by result: ok, or the word why not.", "result")
-        self.samples_skipped = counter("scrape_samples_skipped", "Samples with a label outside the vocabulary.")
+        self.joins = counter(
+            "joins", "Failed requests looked up at a router, by outcome, or skipped over the rate limit.", "fate"
+        )
+        self.scrape_up = gauge("scrape_up", "1 when the last scrape of the server succeeded.", "target")
+        self.scrapes = counter("scrapes", "Scrapes of servers by result: ok, or the failure reason.", "result")
+        self.samples_skipped = counter("scrape_samples_skipped", "Samples skipped for an unknown label value.")
         self.parts_overflowed = gauge(
-            "scrape_parts_overflowed", "Times that a service's part beyond the bound was counted as 'other'."
+            "scrape_parts_overflowed", "Times that a service's component was counted as 'other' due to the limit."
         )
         for reason in RejectionReason:
             self.refused.labels(reason.value)

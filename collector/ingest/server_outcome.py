@@ -1,9 +1,12 @@
-"""Work out what happened at the router to a request that failed for its client (pure).
+"""Work out what happened on the server side to a request that failed for its client (pure).
 
-The client's view is its observation of the failure; the router's view is its response to ``GET /requests?ids=…``
-(:mod:`cluster.api.seen`). The arrival time comes from the router's wall clock, the times of sending and giving up from
-the client's. If the clocks differ by more than the gap between those events, a late request can be classified as
-``seen_and_…``, or the other way round.
+A router is a front-end server of the monitored database. The collector looks up failed requests there with ``GET
+/requests?ids=…`` (:mod:`cluster.api.seen`), and this module compares the router's record with the client's. The result
+distinguishes, for example, a request that never arrived from one whose response was lost.
+
+The arrival time comes from the router's clock, and the times of sending and giving up come from the client's. If the
+two clocks differ by more than the time between those events, a late request can be classified as on time, or the other
+way round.
 """
 
 from collections.abc import Iterable, Iterator
@@ -72,7 +75,7 @@ def select_traceable_failures(batch: Batch) -> Iterator[Observation]:
         if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
             failures = (
                 failure for failure in reading.failures if failure.outcome is not Outcome.SUCCESS
-            )  # no warnings
+            )  # a successful attempt is listed here only if it carries a warning
             yield from (
                 failure
                 for failure in failures

@@ -33,31 +33,33 @@ _BY_FIELD: dict[str, Any] = {
 }
 
 
-def _make_strict_type(kind: Any, field: str, mirrors: dict[Any, Any]) -> Any:
+def _make_strict_type(kind: Any, field: str, strict_structs: dict[Any, Any]) -> Any:
     """Return the strict version of a type: records forbid unknown fields, strings and counts get their limits."""
     if kind is str or kind is int:
         return _BY_FIELD.get(field, _SHORT_TEXT if kind is str else int)
     is_record: bool = dataclasses.is_dataclass(kind) or (isinstance(kind, type) and issubclass(kind, msgspec.Struct))
     if is_record:
-        return mirrors.get(kind) or _make_strict_struct(kind, mirrors)
+        return strict_structs.get(kind) or _make_strict_struct(kind, strict_structs)
     origin, arguments = get_origin(kind), get_args(kind)
     if origin is tuple:
-        return types.GenericAlias(tuple, (_make_strict_type(arguments[0], field, mirrors), ...))
+        return types.GenericAlias(tuple, (_make_strict_type(arguments[0], field, strict_structs), ...))
     if origin is dict:
-        return types.GenericAlias(dict, (arguments[0], _make_strict_type(arguments[1], field, mirrors)))
+        return types.GenericAlias(dict, (arguments[0], _make_strict_type(arguments[1], field, strict_structs)))
     if origin in (Union, types.UnionType):
-        return Union[tuple(_make_strict_type(member, field, mirrors) for member in arguments)]  # noqa: UP007 (built at run time)
+        return Union[tuple(_make_strict_type(member, field, strict_structs) for member in arguments)]  # noqa: UP007 (built at run time)
     return kind
 
 
-def _make_strict_struct(kind: Any, mirrors: dict[Any, Any]) -> type[msgspec.Struct]:
+def _make_strict_struct(kind: Any, strict_structs: dict[Any, Any]) -> type[msgspec.Struct]:
     hints = get_type_hints(kind)
     fields: list[Any] = []
     for name, required, default in _list_fields(kind):
-        bounded = _make_strict_type(hints[name], name, mirrors)
+        bounded = _make_strict_type(hints[name], name, strict_structs)
         fields.append((name, bounded) if required else (name, bounded, default))
-    mirrors[kind] = msgspec.defstruct(kind.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True)
-    return mirrors[kind]  # type: ignore[no-any-return]
+    strict_structs[kind] = msgspec.defstruct(
+        kind.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True
+    )
+    return strict_structs[kind]  # type: ignore[no-any-return]
 
 
 def _list_fields(kind: Any) -> list[tuple[str, bool, Any]]:

@@ -19,9 +19,11 @@ COLLECTOR = "collector"
 class ScrapeSubmission:
     """Data that the collector scraped from servers. Unlike a batch, it has no sender or sequence number.
 
-    ``fates`` are the routers' reports on requests that failed for a client. ``unobserved`` are scrapes that returned
-    nothing (their endpoint is the target's name); they are stored in the ledger but left out of the feed, where
-    ``targets`` already shows that a server is not responding.
+    ``readings`` are the servers' request counts, and ``targets`` the state of each scraped server. ``fates`` are the
+    routers' reports on what happened to requests that failed for a client.
+
+    ``unobserved`` records the scrapes that returned nothing, with the server's name as the endpoint. These records are
+    stored in the ledger but left out of the feed, because ``targets`` already shows that a server is not responding.
     """
 
     zone: str
@@ -33,7 +35,11 @@ class ScrapeSubmission:
 
 @dataclass(frozen=True, slots=True)
 class LastPoint:
-    """The newest ingested point of a customer's metric stream; ``stream`` is a digest of its name and labels."""
+    """The newest ingested data point of one of a customer's metrics, kept so that no request is counted twice.
+
+    ``stream`` is a digest of the metric's name and labels. ``at_ns`` and ``start_ns`` are the point's timestamp and
+    start time in nanoseconds.
+    """
 
     stream: bytes
     at_ns: int
@@ -64,7 +70,10 @@ WriteResult = Stored | Duplicate | RejectedError
 def build_feed_entry(
     submission: Submission, *, cursor: int, received_at: float, excluded: tuple[Reading, ...] = ()
 ) -> FeedEntry:
-    """Return the feed entry for a submission; ``excluded`` holds the changes that exclusions make to the counts."""
+    """Return the feed entry for a submission.
+
+    ``excluded`` tells the alarm engine which counts an operator has taken out of the statistics, or put back.
+    """
     if isinstance(submission, ScrapeSubmission):
         return FeedEntry(
             cursor=cursor,

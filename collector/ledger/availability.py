@@ -1,7 +1,11 @@
 """Compute the availability of a table, zone or endpoint from the ledger's outcome counts (pure).
 
-Counts are summed as integers and divided only once, at the end. Results are kept apart by vantage (canary, customer or
-server) and level (single attempts or whole SDK calls).
+Availability is good requests divided by good plus bad requests. :func:`compute_partial_counts` sums the counts of some
+five-minute intervals, such as those in one file. :func:`combine_partial_counts` adds up such sums and divides only
+once, at the end.
+
+There is a separate result for each *vantage* (who counted: canary, customer or server) and *level* (what was counted:
+single attempts or whole SDK calls).
 """
 
 from collections.abc import Iterable, Sequence
@@ -23,10 +27,15 @@ Ints = NDArray[np.int64]
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
     """The availability seen from one vantage and level over a time span, with the counts behind it.
 
-    ``availability`` is good/(good + bad), None if both are zero. Throttled requests and customers' mistakes are in
-    ``not_counted``; ``recused`` (from untrusted hosts) and ``excluded`` attempts are in no other number. ``intervals``
-    is the length of the span in five-minute intervals, ``seen`` how many of them had attempts, and ``failing`` how many
-    of those had bad ones. ``versions`` counts the intervals at each version (0: not sealed yet).
+    * ``availability``: good / (good + bad); None if both are zero.
+    * ``not_counted``: throttled requests and customers' mistakes, which are neither good nor bad.
+    * ``counts``: the number of requests with each outcome.
+    * ``recused``: attempts from untrusted hosts. They appear in no other field.
+    * ``excluded``: attempts that an operator took out of the statistics. They appear in no other field.
+    * ``intervals``: the length of the span in five-minute intervals.
+    * ``seen``: the number of intervals that had attempts.
+    * ``failing``: the number of intervals that had bad attempts.
+    * ``versions``: the number of intervals at each version (0: still open, 1: final, higher: corrected).
     """
 
     vantage: Vantage
@@ -152,7 +161,7 @@ def compute_availability(totals: Totals, start: float, end: float) -> list[Avail
 
 
 def combine_partial_counts(parts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
-    """Return the availability for each vantage and level, from parts that cover different intervals of the span."""
+    """Return the availability for each vantage and level, from counts that cover different intervals of the span."""
     by_observer: dict[tuple[Vantage, Level], list[PartialCounts]] = {}
     for part in parts:
         by_observer.setdefault((part.vantage, part.level), []).append(part)

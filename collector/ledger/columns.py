@@ -14,7 +14,7 @@ import numpy as np
 from fivenines_core.wire.counts import WIDTH, CountVector
 
 RowKey = tuple[int, int]
-"""``(series id, flags)``: :data:`RECUSED` and :data:`EXCLUDED`, or their sum.
+"""The key of a row, ``(series id, flags)``. The flags are a bit mask of :data:`RECUSED` and :data:`EXCLUDED`.
 
 Rows of different flags are never added up.
 """
@@ -24,6 +24,7 @@ RECUSED = 1
 EXCLUDED = 2
 """Flag of counts that an exclusion removes from all statistics: they are kept separately and stay visible."""
 FLAGS = 4
+"""The number of flag combinations; ``series id * FLAGS + flags`` is a row's key as a single integer."""
 
 Table: TypeAlias = "np.ndarray[tuple[int, int], np.dtype[np.int64]]"
 """An array of shape ``(COLUMNS, number of ledger rows)``: series id, flags, then the counts."""

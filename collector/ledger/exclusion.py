@@ -1,8 +1,8 @@
 """Exclusions: time spans that an operator takes out of the availability statistics afterwards (pure).
 
-An exclusion names a span and can be limited to a zone, table or other dimension. The matching counts get the flag
-:data:`collector.ledger.columns.EXCLUDED` in a new version of each interval that it touches. Nothing is erased, and
-undoing an exclusion makes a further version.
+An exclusion names a time span, and can be limited to a zone, table or other dimension. Nothing is erased. Each
+five-minute interval that the span overlaps is stored again as a new version, in which the matching counts have the flag
+:data:`collector.ledger.columns.EXCLUDED`. Undoing the exclusion makes a further version without the flag.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -65,9 +65,9 @@ class Exclusion:
         return all((service if name == "service" else getattr(series, name)) == value for name, value in self.where)
 
 
-def select_in_force(statements: Iterable[Exclusion]) -> list[Exclusion]:
+def select_in_force(exclusions: Iterable[Exclusion]) -> list[Exclusion]:
     """Return the exclusions that have not been undone."""
-    records = list(statements)
+    records = list(exclusions)
     undone = {record.undoes for record in records if record.undoes is not None}
     return [record for record in records if record.undoes is None and record.id not in undone]
 

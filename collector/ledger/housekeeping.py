@@ -1,4 +1,8 @@
-"""The ledger's background maintenance: seal finished intervals, delete expired rows, retry a failed disk (shell)."""
+"""The ledger's background maintenance: seal finished intervals, delete expired rows, retry a failed disk (shell).
+
+To *seal* a five-minute interval is to pack its counts into an immutable row, version 1. Data that arrives later is
+sealed into a further version.
+"""
 
 import asyncio
 import logging

@@ -212,7 +212,7 @@ class Ledger:
             (f.at, r.series.host, r.series.zone, r.series.vantage, at, recused, codec.encode(f))
             for r in batch.readings
             for f in r.failures
-            if f.outcome is not Outcome.SUCCESS  # a warning
+            if f.outcome is not Outcome.SUCCESS  # a success is listed only if it carries a warning
         ]
         self._database.executemany("INSERT INTO failures VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", rows)
 
@@ -237,9 +237,9 @@ class Ledger:
         return [LastPoint(stream, at, start, tuple(json.loads(counts))) for stream, at, start, counts in reversed(rows)]
 
     def read_last_activity(self, outlet: str) -> LastActivity:
-        """Return the time of the ledger's last write, and of each customer's last batch through ``outlet``.
+        """Return the time of the ledger's last write, and of each customer's last batch through one receiver.
 
-        ``outlet`` is the name of a :class:`collector.customers.batch_submitter.BatchSubmitter`.
+        ``outlet`` is the name of that receiver's :class:`collector.customers.batch_submitter.BatchSubmitter`.
         """
         query = "SELECT host, max(last_at) FROM senders WHERE boot GLOB ? GROUP BY host"
         return LastActivity(self.received_at, dict(self._database.execute(query, (f"{outlet}-*",)).fetchall()))
@@ -247,10 +247,10 @@ class Ledger:
     # --- sealing ----------------------------------------------------------------------------------------------------------
 
     def seal(self, *, at: float, after_seconds: float, reopened: bool, limit: int = 1) -> list[tuple[int, int]]:
-        """Seal intervals that ended ``after_seconds`` ago or earlier: version 1 or, with ``reopened``, a further one.
+        """Seal the intervals that ended at least ``after_seconds`` ago, and return ``(start, version)`` of each.
 
-        Returns ``(start, version)`` of each. Seals at most ``limit`` intervals, each in its own transaction, so that
-        batches do not wait long.
+        If ``reopened`` is true, sealed intervals that have received late data get a new version too. At most ``limit``
+        intervals are sealed, each in its own transaction, so that incoming batches do not wait long.
         """
         due = self.sealing.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)[:limit]
         for start, version, cause in due:
@@ -280,8 +280,8 @@ class Ledger:
     def restore(self, start: int, version: int, names: Sequence[Series], table: Table, *, at: float) -> None:
         """Copy a version back from the Parquet history. ``table``'s first column is an index into ``names``."""
         with self.transaction():
-            numbers = np.array(self.names.intern_all(names), dtype=np.int64)
-            self.sealing.insert_version(start, version, at, RESTORED, columns.sum_tables([renumber(table, numbers)]))
+            series_ids = np.array(self.names.intern_all(names), dtype=np.int64)
+            self.sealing.insert_version(start, version, at, RESTORED, columns.sum_tables([renumber(table, series_ids)]))
 
 
 def renumber(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:

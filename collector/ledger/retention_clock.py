@@ -21,7 +21,7 @@ class RetentionClock:
         self._jumped_at: float | None = None
 
     def now(self, clock: float, running: float) -> float:
-        """Return the time to use for retention, given the wall ``clock`` and monotonic seconds (``running``)."""
+        """Return the time to use for retention: the wall time or, just after a jump, the last trusted time."""
         if self._trusted and clock > self._trusted + JUMP_SECONDS:
             self._jumped_at = running if self._jumped_at is None else self._jumped_at
             if running - self._jumped_at < TRUST_AFTER_SECONDS:

@@ -1,6 +1,10 @@
 """Aggregate ledger counts over the dimensions that a query does not group by (pure).
 
-A series is one combination of dimensions; blanking some of them merges several series into one group.
+A series is one combination of dimensions (host, zone, table, …). To group by zone, for example, the other dimensions
+are blanked, and the series that have become equal are summed.
+
+Each finished interval is also stored with a *summary*, which is already grouped by the dimensions in ``SUMMARY``. Most
+queries read only that.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -25,7 +29,11 @@ OPTIONAL: tuple[str, ...] = (
 )
 REQUIRED: tuple[str, ...] = ("host", "zone", "table")
 DIMENSIONS: tuple[str, ...] = (*REQUIRED, *OPTIONAL)
-"""The dimensions that a query may group by. Vantage, operation and level are always kept: never sum across them."""
+"""The dimensions that a query may group by.
+
+Three more are always kept, because sums across them are meaningless: vantage (canary, customer or server), operation,
+and level (single attempts or whole SDK calls).
+"""
 
 SUMMARY: tuple[str, ...] = ("zone", "table", "endpoint", "connection", "partition")
 """The dimensions of a client's series that a sealed interval's summary keeps. Server series are few and keep all."""
@@ -60,7 +68,7 @@ class SeriesGrouping:
         """The series that represents each group, indexed by group number."""
 
     def update(self, names: Mapping[int, Series]) -> None:
-        """Assign groups to the series in ``names`` that are new."""
+        """Assign groups to the series that are new since the last call."""
         for number in range(len(self._group_of), len(names) + 1):
             group = reduce_series(names[number], self._by)
             if group not in self._numbers:

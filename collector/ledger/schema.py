@@ -1,9 +1,17 @@
 """The SQL schema of the ledger's SQLite file, and its upgrades from older versions (pure).
 
-``running`` holds the counts that are not sealed yet. ``sealed`` has one compressed row for each version of an interval
-(:mod:`collector.ledger.columns`), with a summary (:mod:`collector.ledger.rollup`). Series (combinations of dimensions)
-are interned, so that a count costs a few bytes. ``exports`` lists the sealed versions that are also in the Parquet
-history (:mod:`collector.history`), each with its entry in ``manifests``.
+The ledger stores request counts by series and five-minute interval. Its main tables are:
+
+* ``series``: an id for each combination of dimensions, so that a count costs only a few bytes.
+* ``running``: the counts of open intervals. ``recused`` marks counts from an untrusted host.
+* ``sealed``: finished intervals, compressed (:mod:`collector.ledger.columns`); each correction adds a version.
+* ``exports`` and ``manifests``: the sealed versions that were also written to Parquet (:mod:`collector.history`).
+* ``feed``: the ordered log of accepted batches that the alarm engine reads.
+* ``senders``: the batch numbers received from each process run (``boot``) of a host.
+* ``failures``: the details of each failed attempt.
+* ``unobserved``: probes that were due but gave no usable result.
+* ``health_spans``: the health that canary hosts reported for themselves.
+* ``probe``: a scratch table for testing that the disk is writable.
 """
 
 import dataclasses

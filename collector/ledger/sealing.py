@@ -1,7 +1,11 @@
-"""Seal finished five-minute intervals into immutable, numbered versions (shell).
+"""Seal finished five-minute intervals of the ledger into immutable, numbered versions (shell).
 
-Sealing packs an interval's running counts into version 1. Late data makes a further version, and so does each exclusion
-(an operator taking a time span out of the statistics).
+While an interval is open, its counts accumulate in the ``running`` table. *Sealing* packs them into one compressed row
+of the ``sealed`` table, as version 1. A sealed row is never changed. Late data makes a further version, and so does
+each *exclusion*, by which an operator takes a time span out of the statistics.
+
+Old versions are exported to Parquet files (the *history*) and deleted from SQLite. Such a version must be copied back
+before the next one can be built on it.
 """
 
 import json
@@ -79,8 +83,9 @@ class Sealer:
     def seal(self, start: int, version: int, at: float, cause: str) -> list[Reading]:
         """Write ``version``: the previous version plus the counts received since, with excluded rows flagged.
 
-        Returns how the exclusions change the previous version's counts. For newly received counts, the feed has already
-        reported that.
+        Returns the counts of the previous version that became excluded (positive) or are no longer excluded (negative),
+        for the alarm engine. Newly received counts are not included: the alarm engine was notified of their exclusion
+        when they arrived.
         """
         before = columns.sum_tables([columns.unpack_table(body) for body in self._read_bodies(start, version - 1)])
         table = columns.sum_tables([_clear_excluded_flags(before), self._read_running(start)])
@@ -144,10 +149,11 @@ class Sealer:
         return self._query("SELECT 1 FROM running WHERE start = ? LIMIT 1", (start,)).fetchone() is not None
 
     def exclude(self, statement: Exclusion) -> tuple[int, list[Reading]]:
-        """Store an exclusion or its undoing, and reopen the intervals that it touches.
+        """Store an exclusion, or a record that undoes one, and mark the sealed intervals it overlaps for resealing.
 
-        Returns its id and its changes to unsealed intervals; changes to sealed ones are reported with their next
-        version. Raises ValueError if it undoes an exclusion that is not in force.
+        Returns the record's id and the resulting changes to the excluded counts of open intervals. Changes to sealed
+        intervals are returned later by :meth:`seal`. Raises ValueError if the record undoes an exclusion that is not in
+        force.
         """
         if statement.undoes is not None and statement.undoes not in {exclusion.id for exclusion in self._exclusions}:
             raise ValueError(f"there is no exclusion {statement.undoes} in force")

@@ -53,7 +53,11 @@ class SeriesRegistry:
         return ((number, self.get(number)) for number in numbers)
 
     def map_to_summary_ids(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
-        """Return an array that maps each series id to the id of its summary series; call this within a transaction."""
+        """Return an array that maps each series id to the id of its summary series.
+
+        A summary series is the same series with its finest dimensions left blank (:mod:`collector.ledger.rollup`).
+        Missing ones are inserted, so call this within a transaction.
+        """
         while len(self._summary_ids) <= len(self._series):
             new_ids = [self.intern(to_summary_series(series)) for series in self._series[len(self._summary_ids) - 1 :]]
             self._summary_ids = np.concatenate([self._summary_ids, np.array(new_ids, dtype=np.int64)])

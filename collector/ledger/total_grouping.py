@@ -1,4 +1,9 @@
-"""Group the ledger's series for a totals query (by table, or by zone and endpoint), and build its result (pure)."""
+"""Group the ledger's series for a totals query, and build the query's result (pure).
+
+The ledger stores counts by series, a combination of many dimensions. A totals query sums them into coarser groups. Its
+``kind`` is ``tables`` (outcomes by table), ``cells`` (outcomes by zone and endpoint) or ``latency`` (latency buckets by
+table).
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -25,7 +30,7 @@ class TotalGrouping:
         self._array = np.zeros(1, dtype=np.int64)
 
     def update(self, names: Mapping[int, Series]) -> None:
-        """Assign groups to the series in ``names`` that are new."""
+        """Assign groups to the series that are new since the last call."""
         for number in range(len(self._codes), len(names) + 1):
             key = key_of(self._kind, names[number])
             self._codes.append(self._numbers.setdefault(key, len(self._numbers)))
@@ -50,9 +55,9 @@ class TotalGrouping:
         if not tables:
             return Totals.empty(self._kind)
         combined = np.concatenate([table for _, _, table in tables], axis=1)
-        heights = [table.shape[1] for _, _, table in tables]
-        starts = np.repeat(np.array([start for start, _, _ in tables], dtype=np.int64), heights)
-        versions = np.repeat(np.array([version for _, version, _ in tables], dtype=np.int64), heights)
+        row_counts = [table.shape[1] for _, _, table in tables]
+        starts = np.repeat(np.array([start for start, _, _ in tables], dtype=np.int64), row_counts)
+        versions = np.repeat(np.array([version for _, version, _ in tables], dtype=np.int64), row_counts)
         distinct, key = np.unique(combined[0] * FLAGS + combined[1], return_inverse=True)
         unflagged_keys = list(self._numbers)
         keys = tuple(

@@ -1,4 +1,8 @@
-"""Async interface to the ledger's writer thread; concurrent batches share one transaction and one fsync (shell)."""
+"""Async interface to the thread that writes the ledger, the collector's SQLite database (shell).
+
+Batches that are submitted at the same time form a group, which shares one transaction and one fsync. Each stored batch
+also becomes an entry of the *feed*, the ordered log that the alarm engine reads.
+"""
 
 import asyncio
 import logging
@@ -167,7 +171,7 @@ class LedgerWriter:
         if problem or not all(job.work for job in jobs):
             self._thread.record_health(
                 problem
-            )  # housekeeping that succeeds may have written nothing: no proof of health
+            )  # a successful maintenance job may have written nothing, so it does not prove that the disk works
         for job, result in zip(jobs, results, strict=True):
             if isinstance(result, Stored) and job.submission is not None:
                 submission = job.submission.batch if isinstance(job.submission, CustomerSubmission) else job.submission

@@ -1,7 +1,10 @@
 """Queries of the bulk counters: one table's intervals, totals by table, pages of series, and senders (shell).
 
-They read the live arrays from a separate thread. A count that is being added at the same time is seen fully or not at
-all.
+A finished five-minute interval is *sealed*: it is read from a Parquet file and has a version number from 1 on. An
+interval that is still open is read from memory and reported as version 0.
+
+The queries run on their own thread while the writer keeps adding counts. An increment that is being added at that
+moment is either seen fully or not at all.
 """
 
 import numpy as np
@@ -43,9 +46,10 @@ def read_intervals(store: CounterStore, start: float, end: float, table: str) ->
 
 
 def read_totals(store: CounterStore, start: float, end: float) -> Totals:
-    """Return every table's outcomes, summed over the intervals that begin in ``[start, end)``.
+    """Return every table's outcome counts, summed over the intervals that begin in ``[start, end)``.
 
-    There is one row for each key, with version 0 if any of the intervals is still open.
+    There is one row for each ``TotalKey`` (a table with its source and operation). The rows have version 0 if any of
+    the intervals is still open.
     """
     first, combined, version = interval_of(start), IntervalCounts(), 1
     for at in {*store.admission.open_intervals, *store.sealing, *store.sealed.newest}:
@@ -59,20 +63,24 @@ def read_totals(store: CounterStore, start: float, end: float) -> Totals:
             version = 0
     used, dictionary = combined.used_ids(), store.admission.dictionary
     tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
-    kinds: dict[TotalKey, int] = {}
-    kind_of = [
-        kinds.setdefault(key_of("tables", build_series(shape, "")), len(kinds)) for shape in dictionary.shapes.values
+    base_key_numbers: dict[TotalKey, int] = {}
+    base_key_of_shape = [
+        base_key_numbers.setdefault(key_of("tables", build_series(shape, "")), len(base_key_numbers))
+        for shape in dictionary.shapes.values
     ]
-    distinct, row = np.unique(make_keys(tables, np.array(kind_of)[shapes]), return_inverse=True)
+    distinct, row = np.unique(make_keys(tables, np.array(base_key_of_shape)[shapes]), return_inverse=True)
     counts, by_column, base_keys = (
         np.zeros((len(OUTCOMES), len(distinct)), np.int64),
         combined.select(used),
-        list(kinds),
+        list(base_key_numbers),
     )
     for outcome, sums in zip(OUTCOMES, counts, strict=True):
         np.add.at(sums, row, by_column.get(outcome, 0))
-    named = zip(*split_keys(distinct), strict=True)
-    keys = tuple(replace(base_keys[kind], table=dictionary.tables.values[table]) for table, kind in named)
+    table_and_base_key = zip(*split_keys(distinct), strict=True)
+    keys = tuple(
+        replace(base_keys[base_key_number], table=dictionary.tables.values[table])
+        for table, base_key_number in table_and_base_key
+    )
     return Totals("tables", keys, np.arange(len(keys)), np.full(len(keys), first), np.full(len(keys), version), counts)
 
 

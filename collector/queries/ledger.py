@@ -1,7 +1,10 @@
 """Read-only queries of the ledger, on their own connections and threads so that they never delay the writer (shell).
 
 The ledger stores request counts by series (a combination of dimensions) and five-minute interval. Recent intervals come
-from its SQLite file, older ones from the Parquet history.
+from its SQLite file and are called *local* here. Older ones come from Parquet files, the *history*.
+
+An interval that is still open has version 0. When it is finished it is *sealed* as version 1, and each later correction
+adds a version. A query reads the newest version, or the newest up to a requested one.
 """
 
 import asyncio
@@ -42,7 +45,7 @@ GROUPINGS_MAX = 16
 HISTORY_THREADS = 3
 """The number of concurrent history queries."""
 CACHED_SUMS_MAX = 600
-"""The number of sealed intervals whose sums are cached: two days by table, or one day by table and by cell."""
+"""The number of sealed intervals whose sums are cached: two days for one kind of totals, or one day for two kinds."""
 FEED_BYTES_MAX = 4 * 1024 * 1024
 SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
@@ -77,9 +80,10 @@ class LedgerReader:
             self._history.close()
 
     async def feed(self, after: int, limit: int) -> tuple[int | None, list[bytes]]:
-        """Return the oldest retained cursor (None if the feed is empty) and the encoded entries after ``after``.
+        """Read from the feed, the ordered log of accepted batches that the alarm engine follows.
 
-        The entries are limited by count and by bytes.
+        Returns the oldest retained position (None if the feed is empty) and the encoded entries after the position
+        ``after``. The entries are limited by count and by bytes.
         """
         return await self._run_in(self._feed_thread, lambda db: _read_feed(db, after, limit))
 
@@ -93,7 +97,7 @@ class LedgerReader:
             yield await self._run_in(self._query_thread, read_interval)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """Return the unobserved probes of the intervals that begin in ``[start, end)`` (``start`` rounded down)."""
+        """Return the probes without a usable result, for intervals in ``[start, end)`` (``start`` rounded down)."""
         names = ("start", "host", "zone", "endpoint", "connection", "operation", "reason", "count")
         query = f"SELECT {', '.join(names)} FROM unobserved WHERE start >= ? AND start < ? ORDER BY 1, 2, 3, 4, 5, 6, 7"  # noqa: S608
         rows = await self._fetch(query, (interval_of(start), end))
@@ -165,20 +169,20 @@ class LedgerReader:
         version, table = self._read_with_exclusions(
             database, start, max_version, summary=rollup.summary_suffices(vantage, by)
         )
-        names: Sequence[Series] | Mapping[int, Series] = self._series
+        series_lookup: Sequence[Series] | Mapping[int, Series] = self._series
         older = self._read_from_history(database, start, max_version, version)
         if older is not None:
-            version, (names, table) = older
+            version, (series_lookup, table) = older
         if by is None:
             rows = columns.table_to_rows(table)
         elif older is not None:
-            rows, names = rollup.roll_up(names, table, by)  # type: ignore[arg-type]
+            rows, series_lookup = rollup.roll_up(series_lookup, table, by)  # type: ignore[arg-type]
         else:
             grouping = self._get_grouping(by)
-            rows, names = grouping.roll_up(table), grouping.names
+            rows, series_lookup = grouping.roll_up(table), grouping.names
         return [
             IntervalRow(
-                series=names[number],
+                series=series_lookup[number],
                 start=start,
                 version=version,
                 counts=counts_of(row_counts),
@@ -187,7 +191,7 @@ class LedgerReader:
                 excluded=bool(flags & columns.EXCLUDED),
             )
             for (number, flags), row_counts in rows.items()
-            if vantage is None or names[number].vantage is vantage
+            if vantage is None or series_lookup[number].vantage is vantage
         ]
 
     def _read_from_history(
@@ -257,7 +261,10 @@ class LedgerReader:
         return combine_partial_counts(partial_counts, start, end)
 
     async def revisions(self, starts: range) -> dict[int, int | None]:
-        """Return a revision for each step that has intervals: it grows with each new version; None while one is open."""
+        """Return a revision number for each time step in ``starts`` that has data, for use in cache invalidation.
+
+        The number grows with each new version of one of the step's intervals. It is None while any of them is open.
+        """
         rows = await self._fetch(_REVISIONS, (starts.start, starts.stop, starts.step))
         return {starts[step]: None if is_open else versions for step, is_open, versions in rows}
 
@@ -275,25 +282,25 @@ class LedgerReader:
         max_version: int | None,
         where: Mapping[str, str],
     ) -> tuple[str, frozenset[int], Totals]:
-        """Return the ledger's name, the intervals that the file serves, and their totals.
+        """Return the ledger's name, the starts of the intervals to read from SQLite, and their totals.
 
-        The history serves the rest.
+        The caller reads all other intervals from the history.
         """
         local_versions = dict(
             database.execute(_NEWEST, (first, end, 2**31 if max_version is None else max_version)).fetchall()
         )
         ledger = read_ledger_name(database)
         history = self._load_history(database, first, end)
-        known = None if history is None else history.catalog
+        catalog = None if history is None else history.catalog
         local_starts = [
             s
             for s, version in local_versions.items()
-            if known is None or known.newest_version(ledger, s, max_version) < version
+            if catalog is None or catalog.newest_version(ledger, s, max_version) < version
         ]
         local_starts += [
             s
             for s in _list_local_starts(database, first, end)
-            if s not in local_versions and (known is None or not known.newest_version(ledger, s))
+            if s not in local_versions and (catalog is None or not catalog.newest_version(ledger, s))
         ]
         return ledger, frozenset(local_starts), self._sum_intervals(database, kind, local_starts, max_version, where)
 

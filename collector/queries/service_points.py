@@ -1,6 +1,8 @@
-"""Compute the points of the console's graphs: counts summed by service and time step (shell).
+"""Compute the points of the console's graphs: request counts summed by service and time step (shell).
 
-A step is read once for all services and cached; it is read again only when its intervals change.
+A step is the time span that one point covers. Each step is read once for all services and cached. The cache entry
+carries the step's *revision*, a number that grows whenever the ledger's counts for the step are corrected. A step that
+is still receiving counts has no revision and is always read again.
 """
 
 import asyncio
@@ -26,7 +28,12 @@ _GOOD_AND_BAD = np.array(
 
 
 class ServicePoints:
-    """Cache of sums by step, in the ledger's column layout with service and source in place of series and flags."""
+    """Reads graph points from the ledger, and caches the sums of each step.
+
+    A step's sums are an integer array whose columns are the service number, the source (an index into ``SOURCES``, such
+    as canary attempts) and the counts. The counts are latency buckets if ``kind`` is ``latency``, and otherwise good
+    and bad requests.
+    """
 
     def __init__(self, reader: LedgerReader) -> None:
         self._reader = reader
@@ -64,11 +71,14 @@ class ServicePoints:
         )
 
     def _pack_sums(self, totals: Totals) -> bytes:
-        owners = (
+        """Sum ``totals`` by service and source, and compress the result for the cache."""
+        services_and_sources = (
             np.array([self._get_service_and_source(key) for key in totals.keys], np.int64).reshape(-1, 2)[totals.key].T
         )
-        rows = np.concatenate([owners, totals.counts if totals.kind == "latency" else _GOOD_AND_BAD @ totals.counts])
-        return zlib.compress(sum_tables([rows[:, owners[0] >= 0]]).tobytes(), 1)
+        rows = np.concatenate(
+            [services_and_sources, totals.counts if totals.kind == "latency" else _GOOD_AND_BAD @ totals.counts]
+        )
+        return zlib.compress(sum_tables([rows[:, services_and_sources[0] >= 0]]).tobytes(), 1)
 
     def _get_service_and_source(self, key: TotalKey) -> tuple[int, int]:
         """Return the key's service number and source index; both are -1 for counts that no graph shows."""
