@@ -21,7 +21,10 @@ MAX_FAULTS = 1000
 
 
 class AdminServer:
-    """Serves the supervisor, Prometheus and the other zones' canaries."""
+    """The admin endpoints: readiness for the supervisor, metrics for Prometheus, and fault injection for drills.
+
+    ``/echo`` returns the current time. Canaries call it to test their own network and clock.
+    """
 
     def __init__(
         self,
@@ -89,17 +92,17 @@ class AdminServer:
 
     async def _install(self, request: web.Request) -> web.Response:
         try:
-            wanted = Installation.model_validate_json(await request.read())
+            installation = Installation.model_validate_json(await request.read())
         except ValidationError as error:
             problems = "; ".join(f"{'.'.join(map(str, e['loc']))}: {e['msg']}" for e in error.errors())
             return self._reject(400, "malformed", problems)
-        fault = wanted.fault
+        fault = installation.fault
         if fault.canary is not None and fault.canary not in self._hosts:
             known_hosts = ", ".join(sorted(self._hosts))
             return self._reject(422, "unknown_host", f"{fault.canary} does not live here; here live {known_hosts}")
         if len(self._faults) >= MAX_FAULTS:
             return self._reject(422, "too_many_faults", f"{MAX_FAULTS} faults are in force already")
-        self._faults[wanted.id] = fault
+        self._faults[installation.id] = fault
         return web.json_response({"in_force_at": time.time()})
 
     async def _remove(self, request: web.Request) -> web.Response:

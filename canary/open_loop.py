@@ -1,7 +1,10 @@
 """Start each probe at its scheduled time, whether or not earlier probes have finished (shell).
 
-Probes due within the next ``AHEAD_SECONDS`` are prepared together. One at a time, each would find the CPU caches cold,
-and fetching the code that builds and signs a request takes longer than running it.
+This is an "open loop" in the load-testing sense: a slow service does not reduce the rate of probes. A *tick* is one
+planned start time.
+
+Probes that are due within the next ``AHEAD_SECONDS`` are prepared together. Preparing each one separately would be
+slower, because the code that builds and signs a request would have left the CPU caches in between.
 """
 
 import asyncio
@@ -44,10 +47,10 @@ class OpenLoop(Generic[P]):
         if not self._schedules:
             return
         loop = asyncio.get_running_loop()
-        over: asyncio.Future[None] = loop.create_future()
-        self._run_due(loop, over)
+        stopped: asyncio.Future[None] = loop.create_future()
+        self._run_due(loop, stopped)
         try:
-            await over
+            await stopped
         finally:
             if self._timer is not None:
                 self._timer.cancel()

@@ -1,6 +1,10 @@
-"""Build and run a canary process, which contains all canary hosts of one zone (shell).
+"""Build and run a canary process, which sends the probes of one availability zone (shell).
 
-A canary host is one independent sender of probes, with its own connections, self-check and spool of unsent results.
+The process runs several canary *hosts*. A host is not a machine but an independent sender of probes. Each host has its
+own connections, its own health check (the self-check) and its own queue of unsent results (the spool).
+
+This module creates those components and starts their tasks. :mod:`canary.worker` sends the probes, and
+:mod:`canary.reporting.reporter` delivers the results to a collector, which stores them.
 """
 
 import asyncio
@@ -48,8 +52,9 @@ logger = logging.getLogger("canary")
 class Ports:
     """The dependencies that a simulation replaces, with the real ones as defaults.
 
-    ``way`` builds the transport to the collectors, ``confirmations`` builds the sources of confirmation requests,
-    ``serve`` runs the admin HTTP server, and ``faults`` holds the active faults.
+    ``build_transport`` builds a host's link to the collectors. ``confirmations`` builds the listeners for a collector's
+    requests to repeat a probe that failed in another zone. ``serve`` runs the admin HTTP server. ``faults`` holds the
+    faults that a drill has injected, by id.
     """
 
     way: Callable[[CanaryConfig, Host, str, Secret], ResultTransport] = build_result_transport
@@ -61,7 +66,11 @@ class Ports:
 async def run(
     config: CanaryConfig, zone: str, ready: asyncio.Event | None = None, *, ports: Ports | None = None
 ) -> None:
-    """Run the hosts of ``zone`` until cancelled. Set ``ready`` once the keys are found and every host has reported."""
+    """Run the hosts of ``zone`` until cancelled.
+
+    ``ready`` is set once the partition keys to probe are known for every DynamoDB table, and a collector has
+    acknowledged a batch of results from every host.
+    """
     process = await build(config, zone, ports or Ports())
     try:
         await process.run(ready or asyncio.Event())
@@ -70,7 +79,10 @@ async def run(
 
 
 async def build(config: CanaryConfig, zone: str, ports: Ports) -> "Process":
-    """Wire up all hosts of ``zone``; only the loopback echo listens yet. Raises ValueError for unusable settings."""
+    """Create all hosts of ``zone`` without starting them. Raises ValueError for unusable settings.
+
+    The only socket opened here is the loopback echo server that the hosts use to test their own network.
+    """
     if zone not in config.zones:
         raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
     loopback = await serve_loopback()
@@ -104,22 +116,22 @@ class Process:
         self._stores = tuple(open_store(table, config, clients) for table in tables(config))
         self._hosts = [self._build_host(host) for host in self._all_hosts if host.zone == zone]
         self._checks = {
-            parts.host.name: CheckRunner(config.checks, parts.host, parts.network, parts.resolver)
-            for parts in self._hosts
+            components.host.name: CheckRunner(config.checks, components.host, components.network, components.resolver)
+            for components in self._hosts
         }
-        clients += [parts.asker for parts in self._hosts]
-        self._metrics.export_confirmation_counts([parts.confirmer.counts for parts in self._hosts])
+        clients += [components.asker for components in self._hosts]
+        self._metrics.export_confirmation_counts([components.confirmer.counts for components in self._hosts])
 
     def _build_host(self, host: Host) -> HostComponents:
         config = self._config
-        boot = f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"
-        network = Network(Component(host.name, host.zone, "canary"), self._faults, self._paths, boot)
+        boot_id = f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"
+        network = Network(Component(host.name, host.zone, "canary"), self._faults, self._paths, boot_id)
         resolver, pool, counts = Resolver(config.resolver, config.domain_resolvers), ConnectionPool(), ResultCounts()
         clock = Clock(lambda: network.skew_seconds)
-        transport = self._ports.way(config, host, boot, _secret(config, "collector_token_file"))
+        transport = self._ports.way(config, host, boot_id, _secret(config, "collector_token_file"))
         reporter, selfcheck = self._build_reporting(host, network, clock, counts, transport)
         history = WriteHistory(
-            boot,
+            boot_id,
             first_version=int(time.time() * 1000),
             began=time.monotonic(),
             eventual_age_seconds=config.eventual_age_seconds,
@@ -185,7 +197,7 @@ class Process:
 
     async def run(self, ready: asyncio.Event) -> None:
         """Run the admin server and all hosts' tasks until cancelled."""
-        names = frozenset(parts.host.name for parts in self._hosts)
+        names = frozenset(components.host.name for components in self._hosts)
         admin = AdminServer(self._faults, names, self._metrics, self._config, self._not_ready_reason)
         listening = asyncio.Event()
         async with asyncio.TaskGroup() as group:
@@ -194,17 +206,17 @@ class Process:
             group.create_task(self._ticker.run())
             await listening.wait()
             logger.info("%s listens on %s:%d", self._zone, host, port)
-            for store in self._stores:
-                group.create_task(store.keys.run())
-                if store.table.other_regions:
-                    group.create_task(exchange_heartbeats(self._hosts[0], store))
-                if store.credentials is not None:
-                    group.create_task(store.credentials.keep_updated(store.signer))
+            for probed_table in self._stores:
+                group.create_task(probed_table.keys.run())
+                if probed_table.table.other_regions:
+                    group.create_task(exchange_heartbeats(self._hosts[0], probed_table))
+                if probed_table.credentials is not None:
+                    group.create_task(probed_table.credentials.keep_updated(probed_table.signer))
             group.create_task(SdkStream(self._hosts[0], seed=random.getrandbits(64)).run())
-            for parts in self._hosts:
-                group.create_task(parts.selfcheck.run())
-                group.create_task(parts.reporter.run())
-                group.create_task(Worker(parts, self._checks[parts.host.name]).run())
+            for components in self._hosts:
+                group.create_task(components.selfcheck.run())
+                group.create_task(components.reporter.run())
+                group.create_task(Worker(components, self._checks[components.host.name]).run())
             group.create_task(self._report_absence())
             group.create_task(self._update_gauges())
             group.create_task(self._signal_ready(ready))
@@ -214,49 +226,52 @@ class Process:
         unknown = [f"{s.table.label}: {s.keys.problem}" for s in self._stores if not s.keys.found.is_set()]
         if unknown:
             return f"no keys planned: the target does not answer yet ({'; '.join(unknown)})"
-        silent = [parts.host.name for parts in self._hosts if not parts.reporter.acknowledged.is_set()]
+        silent = [components.host.name for components in self._hosts if not components.reporter.acknowledged.is_set()]
         return f"no batch acknowledged yet of {', '.join(silent)}" if silent else None
 
     async def _report_absence(self) -> None:
-        """Once probing begins, report the probes missed since the previous run as unobserved."""
-        for store in self._stores:
-            await store.keys.planned.wait()
-        for parts in self._hosts:
-            parts.way.report_absence(self._config, parts.host, len(self._all_hosts), parts.clock.wall())
+        """Report the probes that were missed while the process was down, once probing begins.
+
+        They are counted as unobserved (neither good nor bad), so that the gap does not look healthy.
+        """
+        for probed_table in self._stores:
+            await probed_table.keys.planned.wait()
+        for components in self._hosts:
+            components.way.report_absence(self._config, components.host, len(self._all_hosts), components.clock.wall())
 
     async def _signal_ready(self, ready: asyncio.Event) -> None:
-        for store in self._stores:
-            await store.keys.found.wait()
-        for parts in self._hosts:
-            await parts.reporter.acknowledged.wait()
+        for probed_table in self._stores:
+            await probed_table.keys.found.wait()
+        for components in self._hosts:
+            await components.reporter.acknowledged.wait()
         logger.info("%s is ready", self._zone)
         ready.set()
 
     async def _update_gauges(self) -> None:
         """Update the Prometheus gauges every second."""
         while True:
-            for parts in self._hosts:
-                self._metrics.queue.labels(parts.host.name).set(len(parts.way.spool))
-                self._metrics.in_doubt.labels(parts.host.name).set(parts.way.spool.in_doubt)
-                self._metrics.quarantined.labels(parts.host.name).set(len(parts.quarantine))
-                self._metrics.recused.labels(parts.host.name).set(parts.selfcheck.recused)
+            for components in self._hosts:
+                self._metrics.queue.labels(components.host.name).set(len(components.way.spool))
+                self._metrics.in_doubt.labels(components.host.name).set(components.way.spool.in_doubt)
+                self._metrics.quarantined.labels(components.host.name).set(len(components.quarantine))
+                self._metrics.recused.labels(components.host.name).set(components.selfcheck.recused)
             self._metrics.partitions.set(
-                sum(len(store.keys.keys) for store in self._stores if store.keys.found.is_set())
+                sum(len(probed_table.keys.keys) for probed_table in self._stores if probed_table.keys.found.is_set())
             )
             self._metrics.freshness.clear()
-            for store in self._stores:
-                for source, age in store.freshness.ages.items():
-                    self._metrics.freshness.labels(store.table.label, source).set(age)
+            for probed_table in self._stores:
+                for source, age in probed_table.freshness.ages.items():
+                    self._metrics.freshness.labels(probed_table.table.label, source).set(age)
             self._metrics.loop_lag.set(self._ticker.worst_ms("metrics") / 1000)
             await asyncio.sleep(1.0)
 
     def close(self) -> None:
         """Close the sockets that no task owns."""
         self._loopback.close()
-        for parts in self._hosts:
-            parts.pool.close()
-            self._checks[parts.host.name].close()
-            parts.resolver.close()
+        for components in self._hosts:
+            components.pool.close()
+            self._checks[components.host.name].close()
+            components.resolver.close()
 
 
 def _build_rechecks(config: CanaryConfig) -> Rechecks:

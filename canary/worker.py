@@ -1,6 +1,11 @@
 """Run one canary host's probes: the scheduled ones, and the extra ones that follow a failure (shell).
 
-Targets are DynamoDB tables and generic checks. A cell is one combination of endpoint, operation and connection type.
+A canary host is one independent sender of probes. It probes DynamoDB tables and runs generic checks (HTTP, TCP and so
+on). A *cell* is one recurring probe: a combination of endpoint, operation and connection type. A *tick* is one planned
+run of a cell.
+
+After a failure, three schedulers add probes. The *quarantine* repeats a table probe that failed on this host. The
+*close watch* repeats a table probe that failed in any zone. *Rechecks* repeat a failed check.
 """
 
 import asyncio
@@ -44,10 +49,10 @@ class Worker:
         self._recheck_wakeup = asyncio.Event()
         self._extra_number = itertools.count()
         self._probes: dict[str, TableProber] = {}
-        """Table probes by endpoint name, added once the table has partition keys to probe."""
+        """The prober of each endpoint's table, added once the table has partition keys to probe."""
 
     async def run(self) -> None:
-        """Run until cancelled, which also ends probes in flight. Checks start at once, table probes once keys exist."""
+        """Run until cancelled. Checks start at once, and table probes once their partition keys are chosen."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._run_checks(group.create_task))
             group.create_task(self._run_watch(self._parts.rechecks, self._recheck_wakeup, group.create_task))
@@ -56,9 +61,9 @@ class Worker:
             group.create_task(self._run_watch(self._parts.close_watch, self._close_watch_wakeup, group.create_task))
             group.create_task(self._run_quarantine())
             group.create_task(self._refresh())
-            for store in self._parts.stores:
-                group.create_task(self._run_table_probes(store, group.create_task))
-                group.create_task(remove_old_items(self._parts, store))
+            for probed_table in self._parts.stores:
+                group.create_task(self._run_table_probes(probed_table, group.create_task))
+                group.create_task(remove_old_items(self._parts, probed_table))
 
     async def _run_checks(self, spawn: Spawn) -> None:
         def start(tick: Tick) -> None:
@@ -69,23 +74,23 @@ class Worker:
 
     async def _run_table_probes(self, store: ProbedTable, spawn: Spawn) -> None:
         await store.keys.planned.wait()
-        probes, names = (
+        prober, names = (
             TableProber(self._parts, store, spawn, self._quarantine_wakeup.set),
             {e.name for e in store.table.endpoints},
         )
-        self._probes |= dict.fromkeys(names, probes)
+        self._probes |= dict.fromkeys(names, prober)
         try:
             await OpenLoop(
-                self._schedules(names), prepare=probes.prepare, start=probes.start, missed=self._record_missed
+                self._schedules(names), prepare=prober.prepare, start=prober.start, missed=self._record_missed
             ).run()
         finally:
-            probes.evaluate_finished()
+            prober.evaluate_finished()
 
     def _schedules(self, names: Container[str]) -> list[Schedule]:
         """Return the schedules of the cells that belong to these endpoints or checks."""
-        parts, now, schedules = self._parts, monotonic(), []
-        for group in groups(parts.config):
-            group_phases = phases(len(group.cells), len(parts.everyone), parts.host.rank)
+        components, now, schedules = self._parts, monotonic(), []
+        for group in groups(components.config):
+            group_phases = phases(len(group.cells), len(components.everyone), components.host.rank)
             selected = [
                 (cell, phase) for cell, phase in zip(group.cells, group_phases, strict=True) if cell.endpoint in names
             ]
@@ -93,8 +98,8 @@ class Worker:
                 schedule = Schedule(
                     *zip(*selected, strict=True),
                     cadence_seconds=group.cadence_seconds,
-                    max_lateness_seconds=parts.config.deadline_seconds,
-                    origin=now - parts.clock.wall(now),
+                    max_lateness_seconds=components.config.deadline_seconds,
+                    origin=now - components.clock.wall(now),
                     start=now,
                 )
                 schedules.append(schedule)
@@ -105,11 +110,11 @@ class Worker:
 
     async def _refresh(self) -> None:
         """Periodically re-resolve the addresses used for pooled attempts."""
-        parts, seconds = self._parts, self._parts.config.deadline_seconds
+        components, seconds = self._parts, self._parts.config.deadline_seconds
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
-            stores = (parts.asker.refresh(endpoint, seconds) for endpoint in parts.config.endpoints)
-            await asyncio.gather(*stores, self._runner.refresh(seconds))
+            table_refreshes = (components.asker.refresh(endpoint, seconds) for endpoint in components.config.endpoints)
+            await asyncio.gather(*table_refreshes, self._runner.refresh(seconds))
 
     async def _run_quarantine(self) -> None:
         """Start the quarantine's extra probes, sleeping while it is empty."""
@@ -118,17 +123,19 @@ class Worker:
             if not len(quarantine):
                 self._quarantine_wakeup.clear()
                 await self._quarantine_wakeup.wait()
-            quarantine.retain_keys(frozenset(key for store in self._parts.stores for key in store.keys.keys))
+            quarantine.retain_keys(
+                frozenset(key for probed_table in self._parts.stores for key in probed_table.keys.keys)
+            )
             now = monotonic()
             for target in quarantine.due(now):
-                probes = self._probes[target.cell.endpoint]
-                probe = probes.prepare(Tick(target.cell, next(self._extra_number), now), target)
+                prober = self._probes[target.cell.endpoint]
+                probe = prober.prepare(Tick(target.cell, next(self._extra_number), now), target)
                 if probe is not None:
-                    probes.start(probe)
+                    prober.start(probe)
             await asyncio.sleep(QUARANTINE_POLL_SECONDS)
 
     async def _run_watch(self, watch: CloseWatch | Rechecks, failed: asyncio.Event, spawn: Spawn) -> None:
-        """Start the extra probes that ``watch`` schedules after a failure, sleeping while it is empty."""
+        """Start the extra probes that ``scheduler`` plans after a failure. While it has none, wait for ``wakeup``."""
         while True:
             if not len(watch):
                 failed.clear()
@@ -145,8 +152,8 @@ class Worker:
         while.
         """
         now, confirmer = monotonic(), self._parts.confirmer
-        probes = self._probes.get(request.endpoint)
-        confirmation = confirmer.accept(request, probes.keys if probes else (), now)
+        prober = self._probes.get(request.endpoint)
+        confirmation = confirmer.accept(request, prober.keys if prober else (), now)
         if confirmation is not None:
             self._start_confirmation(spawn, confirmation, now)
         cell = confirmer.cell(request)
@@ -158,10 +165,10 @@ class Worker:
         tick = Tick(confirmation.cell, next(self._extra_number), now)
         if confirmation.cell.operation is OperationClass.CHECK:
             spawn(self._run_check_safely(tick, Level.CONFIRM, confirmation.address))
-        elif probes := self._probes.get(confirmation.cell.endpoint):
-            probe = probes.prepare(tick, extra=confirmation)
+        elif prober := self._probes.get(confirmation.cell.endpoint):
+            probe = prober.prepare(tick, extra=confirmation)
             if probe is not None:
-                probes.start(probe)
+                prober.start(probe)
 
     async def _run_check_safely(self, tick: Tick, level: Level, address: str | None = None) -> None:
         try:
@@ -172,22 +179,22 @@ class Worker:
                 self._parts.recorder.unobserved(tick.cell, tick.intended, "canary_fault")
 
     async def _run_check(self, tick: Tick, level: Level, address: str | None) -> None:
-        parts, check = self._parts, self._checks[tick.cell.endpoint]
-        started = parts.recorder.started(tick.intended)
-        deadline = tick.intended + (check.deadline_seconds or parts.config.deadline_seconds)
-        trace, verdict = await self._runner.run(check, tick.number + parts.host.rank, deadline, address)
+        components, check = self._parts, self._checks[tick.cell.endpoint]
+        started = components.recorder.started(tick.intended)
+        deadline = tick.intended + (check.deadline_seconds or components.config.deadline_seconds)
+        trace, verdict = await self._runner.run(check, tick.number + components.host.rank, deadline, address)
         result = ProbeResult(
             cell=tick.cell,
             table=check.service or check.name,
             intended=tick.intended,
             started=started,
-            at=parts.clock.wall(tick.intended),
+            at=components.clock.wall(tick.intended),
             trace=trace,
             verdict=verdict,
             level=level,
             asked=check.request_summary,
         )
-        if parts.recorder.record(result):
-            parts.rechecks.record_result(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())
-            if len(parts.rechecks):
+        if components.recorder.record(result):
+            components.rechecks.record_result(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())
+            if len(components.rechecks):
                 self._recheck_wakeup.set()

@@ -33,9 +33,10 @@ logger = logging.getLogger("canary")
 class AttemptRequest(msgspec.Struct, frozen=True):
     """The parameters of one attempt.
 
-    ``turn`` selects one of the endpoint's addresses in rotation. ``address`` (``IP:port``) overrides that, if the
-    endpoint still has it. ``build`` returns the request bytes for a Host header. ``call_id`` is the request's own id,
-    if it has one.
+    ``turn`` is a counter that selects one of the endpoint's addresses in rotation. If ``address`` (``IP:port``) is
+    given and the endpoint still resolves to it, that address is used instead. ``build`` takes the value of the Host
+    header and returns the request bytes. ``deadline`` is a monotonic time. ``call_id`` is the id that the canary gave
+    the request, if any.
     """
 
     endpoint: EndpointConfig
@@ -84,7 +85,7 @@ class HttpClient:
         return trace
 
     def prepare(self, request: AttemptRequest, on_done: Callable[[], None]) -> PooledAttempt | None:
-        """Prepare an attempt on a pooled connection. Return None if it needs the full path of :meth:`attempt`."""
+        """Prepare a fast attempt on a pooled connection. Return None if the caller must use :meth:`attempt` instead."""
         addresses = self._pool.addresses(request.endpoint.name) if request.connection is Connection.POOLED else None
         if addresses is None or request.address is not None:
             return None
@@ -101,8 +102,8 @@ class HttpClient:
                 self._pool.set_addresses(request.endpoint.name, addresses)
         ip, port = choose_address(addresses, request.turn, request.address)
         trace.address = format_address(ip, port)
-        slot = (request.endpoint.name, ip, port)
-        connection = self._pool.acquire(slot, monotonic()) if pooled else None
+        pool_key = (request.endpoint.name, ip, port)
+        connection = self._pool.acquire(pool_key, monotonic()) if pooled else None
         if connection is None:
             connection = await self._connect(request, trace, ip, port)
         try:
@@ -111,7 +112,7 @@ class HttpClient:
             connection.abort()
             raise
         if pooled:
-            self._pool.release(slot, connection, monotonic())
+            self._pool.release(pool_key, connection, monotonic())
         else:
             connection.abort()
 

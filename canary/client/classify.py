@@ -1,7 +1,8 @@
 """Classify a probe attempt: map network errors and HTTP responses to a reason code and an outcome (pure).
 
-This is the only such table. Reasons are a bounded set of codes, each with exactly one outcome. A canary's requests are
-known to be valid, so an unexpected 4xx is the server's fault.
+A reason code says exactly what went wrong, such as ``dns_timeout``. Each code belongs to one outcome, the broad
+category that availability is computed from, such as ``TIMEOUT``. A canary's requests are known to be valid, so an
+unexpected 4xx status is the server's fault.
 """
 
 import errno
@@ -21,7 +22,7 @@ OUTCOMES: dict[str, Outcome] = {
     "dns_malformed": Outcome.UNREACHABLE,
     "dns_unreachable": Outcome.UNREACHABLE,
     "dns_timeout": Outcome.TIMEOUT,
-    # This machine's fault, so the attempt counts as unobserved.
+    # The canary's own machine is at fault, so the attempt counts as neither good nor bad.
     "no_network": Outcome.UNREACHABLE,
     "connect_refused": Outcome.UNREACHABLE,
     "connect_unreachable": Outcome.UNREACHABLE,
@@ -44,7 +45,8 @@ OUTCOMES: dict[str, Outcome] = {
     "http_5xx": Outcome.SERVER_FAULT,
     "http_unexpected": Outcome.SERVER_FAULT,
     "unexpected_4xx": Outcome.SERVER_FAULT,
-    # The store's fault if it accepts the same key elsewhere (see ``RejectionTracker``).
+    # These count against the database only if it accepts the same access key in other attempts (see
+    # ``RejectionTracker``).
     "key_expired": Outcome.SERVER_FAULT,
     "key_refused": Outcome.SERVER_FAULT,
     "clock_refused": Outcome.SERVER_FAULT,

@@ -67,6 +67,7 @@ class Deadlines:
         return guard
 
     def _set(self, deadline: float) -> None:
+        """Set the timer to fire at ``deadline``, replacing any earlier setting."""
         if self._timer is not None:
             self._timer.cancel()
         self._timer_at = deadline

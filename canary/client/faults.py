@@ -1,7 +1,11 @@
-"""Definitions and effects of the faults that a drill can inject into a canary process (pure).
+"""Define the faults that a failure drill can inject into a canary process, and compute their effects (pure).
 
-They use the same JSON as the store's faults. Network faults affect messages between a canary host and a router. A lost
-packet and a partition both appear as no response, in either direction.
+* ``canary_sick`` cuts one canary host off from the network.
+* ``skew`` shifts one canary host's clock by ``seconds``.
+* ``partition``, ``delay`` and ``drop`` block, slow down or randomly lose the messages between a canary host and a
+  router (a front-end server of the database). A lost message, in either direction, appears as no response.
+
+The JSON format is the same as for the faults of the bundled database.
 """
 
 from collections.abc import Callable, Iterable
@@ -121,9 +125,9 @@ def network_effect(
 def _applies_to(fault: Fault, sender: Component, receiver: Component) -> bool:
     if fault.source is None or fault.target is None:
         return False
-    forth = _matches(fault.source, sender) and _matches(fault.target, receiver)
-    back = not fault.one_way and _matches(fault.source, receiver) and _matches(fault.target, sender)
-    return forth or back
+    forward = _matches(fault.source, sender) and _matches(fault.target, receiver)
+    reverse = not fault.one_way and _matches(fault.source, receiver) and _matches(fault.target, sender)
+    return forward or reverse
 
 
 def _matches(selector: str | RolePlace, component: Component) -> bool:

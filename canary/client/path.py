@@ -1,7 +1,8 @@
-"""Work out the router, storage node and zones that a probe attempt went through (pure).
+"""Work out which servers handled a probe request, so that the alarm engine can locate a failure (pure).
 
-The sources are the configured ``path_hops`` and the response headers. The alarm engine uses the path to locate a
-failure.
+A request to the database goes to a *router* (a front-end server), which forwards it to the *storage node* that holds
+the key's partition. These servers and their zones are the request's *path*. The setting ``path_hops`` says which router
+is behind which address. Response headers name the router, the storage node and the partition.
 """
 
 import msgspec
@@ -15,16 +16,19 @@ MAX_CACHED_PATHS = 10_000
 """The size limit of the path cache. There are normally few paths, each used many times."""
 
 ADDRESSES_MAX = 16
-"""The most addresses of one check that are counted separately per day.
+"""The maximum number of IP addresses per check and day whose results are counted separately.
 
-A name may keep resolving to new addresses, and each creates new series.
+A host name may keep resolving to new addresses, and each address adds a set of counters to store.
 """
 
 DAY_SECONDS = 86400.0
 
 
 class RequestPath(msgspec.Struct, frozen=True, gc=False):
-    """The components that one attempt went through; None where unknown."""
+    """The servers, partition and software version that handled one request; None where unknown.
+
+    ``node`` is the storage node.
+    """
 
     router: str | None = None
     router_zone: str | None = None
@@ -59,7 +63,10 @@ class PathMap:
         return Component(router, self._zone_of[router], "router") if router else None
 
     def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> RequestPath:
-        """Return an attempt's path. The address gives the intended router; the response headers override it."""
+        """Return the path of a request that was sent to ``address``.
+
+        The router is the one that the response headers name, or else the one configured for the address.
+        """
         key = (
             address,
             headers.get("x-router"),
@@ -97,10 +104,11 @@ class PathMap:
         return self._router_at.get(address) or self._router_at.get(_ip(address))
 
     def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
-        """Return the path of a check's attempt at UTC time ``at``.
+        """Return the path of a generic check (HTTP, TCP, TLS, DNS or Python) made at UTC time ``at``.
 
-        If the check has several addresses, one that is not a configured hop counts as its own router. A sole address
-        does not: it adds nothing to the check's name, and would replace that name in a page.
+        Such a service usually has no configured routers. If it has several IP addresses, the IP address is reported as
+        the router, so that an alert can name the one server that fails. If it has only one address, no router is
+        reported, because the alert would then show that address instead of the more useful name of the check.
         """
         path = self.path(address, headers, None)
         if check in self._versions:
@@ -112,10 +120,10 @@ class PathMap:
         if at // DAY_SECONDS != self._day:
             self._day = at // DAY_SECONDS
             self._addresses.clear()
-        known, ip = self._addresses.setdefault(check, set(self._listed.get(check, ()))), _ip(address)
-        if len(known) < ADDRESSES_MAX:
-            known.add(ip)
-        return msgspec.structs.replace(path, router=ip) if ip in known and len(known) > 1 else path
+        known_ips, ip = self._addresses.setdefault(check, set(self._listed.get(check, ()))), _ip(address)
+        if len(known_ips) < ADDRESSES_MAX:
+            known_ips.add(ip)
+        return msgspec.structs.replace(path, router=ip) if ip in known_ips and len(known_ips) > 1 else path
 
     def _node_zone(self, node: str) -> str | None:
         """Return the configured zone that the node's name starts with, if any."""

@@ -29,13 +29,13 @@ class ConnectionPool:
         if self._addresses.get(endpoint) == addresses:
             return
         self._addresses[endpoint] = addresses
-        for slot in [s for s in self._idle if s[0] == endpoint and (s[1], s[2]) not in addresses]:
-            for connection in self._idle.pop(slot):
+        for pool_key in [s for s in self._idle if s[0] == endpoint and (s[1], s[2]) not in addresses]:
+            for connection in self._idle.pop(pool_key):
                 connection.abort()
 
-    def acquire(self, slot: PoolKey, now: float) -> HttpConnection | None:
+    def acquire(self, pool_key: PoolKey, now: float) -> HttpConnection | None:
         """Remove and return the most recently used open connection, or None."""
-        idle = self._idle.get(slot)
+        idle = self._idle.get(pool_key)
         while idle:
             connection = idle.pop()
             if connection.usable and now - connection.idle_since < IDLE_SECONDS:
@@ -43,12 +43,16 @@ class ConnectionPool:
             connection.abort()
         return None
 
-    def release(self, slot: PoolKey, connection: HttpConnection, now: float) -> None:
+    def release(self, pool_key: PoolKey, connection: HttpConnection, now: float) -> None:
         """Keep the connection for the next probe if it is reusable, else close it."""
-        idle = self._idle.get(slot)
+        idle = self._idle.get(pool_key)
         if idle is None:
-            idle = self._idle[slot] = []
-        if not connection.usable or len(idle) >= IDLE_PER_SLOT or slot[1:] not in self._addresses.get(slot[0], ()):
+            idle = self._idle[pool_key] = []
+        if (
+            not connection.usable
+            or len(idle) >= IDLE_PER_SLOT
+            or pool_key[1:] not in self._addresses.get(pool_key[0], ())
+        ):
             connection.abort()
             return
         connection.idle_since = now

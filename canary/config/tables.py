@@ -15,10 +15,11 @@ _AWS_HOST = re.compile(r"(?:^|\.)(?:dynamodb|ddb)(?:-fips)?\.([a-z0-9-]+)\.(?:am
 
 @dataclass(frozen=True, slots=True)
 class KeySettings:
-    """The source of an access key, and the region it signs for.
+    """The source of an AWS access key, and the region it signs for.
 
-    ``as_sdks_do`` means that the key is found by ``profile`` or the environment instead of an id and a file.
-    ``is_named`` means that a key is configured explicitly; otherwise the environment's key is used, if there is one.
+    If ``use_sdk_lookup`` is set, the key is found as AWS SDKs find it, using ``profile``, instead of from an id and a
+    file. ``is_explicit`` means that the configuration names a key. If it does not, the key in the environment variables
+    is used, if there is one.
     """
 
     access_key_id: str

@@ -39,7 +39,10 @@ DAY_SECONDS = 86400.0
 
 
 class CheckRunner:
-    """Runs one host's checks. Raises ValueError if a Python check's function or a check's credentials are missing."""
+    """Runs the checks of one canary host, an independent sender of probes.
+
+    Raises ValueError if a Python check's function or a check's credentials are missing.
+    """
 
     def __init__(self, checks: tuple[AnyCheck, ...], host: Host, network: Network, resolver: Resolver) -> None:
         self._host = host

@@ -28,10 +28,10 @@ def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body
         value = headers.get(name.lower())
         if value is None or not re.search(pattern, value):
             return "header_mismatch", f"{name}: {_short(value)}, expected /{pattern}/"
-    is_read = bool(check.expect_body or check.expect_body_pattern or check.expect_json)
-    if len(body) > check.max_body_bytes and (is_read or check.max_body_bytes < MAX_BODY_BYTES):
+    needs_body = bool(check.expect_body or check.expect_body_pattern or check.expect_json)
+    if len(body) > check.max_body_bytes and (needs_body or check.max_body_bytes < MAX_BODY_BYTES):
         return "body_too_large", f"more than {check.max_body_bytes} bytes"
-    if not is_read:
+    if not needs_body:
         return None
     try:
         content = decompress(body, headers.get("content-encoding", ""), check.max_body_bytes)

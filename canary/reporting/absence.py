@@ -1,6 +1,8 @@
 """Count the probes that a canary host missed while it was down, so that the gap does not look healthy (pure).
 
-The schedule depends only on the configuration and the time, so a restarted host can compute what it missed.
+The schedule depends only on the configuration and the time, so a restarted host can compute what it missed. The missed
+probes are reported as *unobserved*: neither good nor bad. A *cell* is one recurring probe (endpoint, operation and
+connection type).
 """
 
 import math
@@ -38,6 +40,7 @@ def missed_probes(
 
 
 def _cells(config: CanaryConfig, host: Host, host_count: int) -> Iterator[tuple[Cell, float, float]]:
+    """Yield each cell with its offset, as a fraction of the cadence, and its cadence (the seconds between probes)."""
     for group in groups(config):
         group_phases = phases(len(group.cells), host_count, host.rank)
         for cell, phase in zip(group.cells, group_phases, strict=True):

@@ -1,7 +1,11 @@
 """The bounded queue of results that a canary host has yet to send, and its in-memory implementation (pure).
 
-Results dropped at the size limit are counted as unobserved. :class:`SpoolStorage` is the interface that the spool uses.
+:class:`SpoolStorage` is the queue's interface, which :mod:`canary.reporting.spool` uses to form batches.
 :class:`MemoryStore` loses everything when its process ends; :class:`canary.reporting.spool_files.DiskStore` does not.
+
+A *reading* is one second of counts for one kind of request. The *cost* of an entry is its estimated size as JSON, in
+bytes. When the queue is full, the oldest results are dropped, and only their number is reported, as *unobserved*
+probes. A *stream* is the sequence of batches that goes to one collector.
 """
 
 from collections import deque
@@ -48,7 +52,10 @@ class SpoolStorage(Protocol):
         ...
 
     def bind(self, bound: BoundBatch, *, now: float, instead_of: str | None = None) -> None:
-        """Record that the entries last taken, or the batch of the stream ``instead_of``, now form this batch."""
+        """Record that the entries last taken now form this batch.
+
+        With ``instead_of``, the batch has instead been moved here from the stream with that boot id.
+        """
         ...
 
     def settle(self, bound: BoundBatch) -> None:
@@ -153,13 +160,13 @@ class MemoryStore:
         size = cost(content)
         self._waiting.append((content, size))
         self._cost += size
-        gone = []
+        dropped = []
         while self._cost > self._max_cost:
             oldest, size = self._waiting.popleft()
             self._cost -= size
-            gone.append(oldest)
-        if gone:
-            self._lost = summarize_dropped([self._lost, *gone], SPOOL_FULL)
+            dropped.append(oldest)
+        if dropped:
+            self._lost = summarize_dropped([self._lost, *dropped], SPOOL_FULL)
 
     def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the counts of dropped entries first, then the oldest entries."""

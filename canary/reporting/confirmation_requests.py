@@ -1,4 +1,8 @@
-"""Receive requests to confirm failures seen by other canaries, by long-polling collectors or over NATS (shell)."""
+"""Receive a collector's requests to repeat a probe that failed for another canary (shell).
+
+Repeating the probe from this zone confirms or contradicts the failure. The requests arrive by HTTP long polling or over
+NATS.
+"""
 
 import asyncio
 import contextlib

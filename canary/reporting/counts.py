@@ -1,6 +1,7 @@
 """Accumulate a canary host's probe results until the next flush: failures in full, successes as counts (pure).
 
-Results are counted per second and per series, the combination of endpoint, operation, path and other dimensions.
+A *series* is one combination of endpoint, operation, servers and other dimensions. A *reading* holds the counts of one
+series in one second. Planned probes that gave no result are counted separately, as *unobserved*.
 """
 
 from bisect import bisect_left
@@ -20,6 +21,8 @@ Flushing blocks for about 10 µs per reading, so a thousand at the end of a seco
 
 
 class _SecondCounts:
+    """The counts of one series in one second, with the full records of its failures and warnings."""
+
     __slots__ = ("counts", "good", "latency", "whole")
 
     def __init__(self) -> None:

@@ -30,7 +30,7 @@ def subject_of(host: str, shards: int) -> str:
 
 
 class JetStreamTransport:
-    """The JetStream transport, one stream of the spool. It connects on first use, and again after a lost connection."""
+    """Sends batches to JetStream. It connects on first use, and again after a lost connection."""
 
     def __init__(self, config: JetStreamConfig) -> None:
         self.name = f"jetstream:{config.stream}"

@@ -1,4 +1,7 @@
-"""The Prometheus metrics of a canary process (shell)."""
+"""The Prometheus metrics of a canary process (shell).
+
+Probe metrics are kept per *cell*: a combination of endpoint, operation and connection type.
+"""
 
 from collections import Counter as Sum
 from collections.abc import Iterator, Mapping, Sequence
@@ -33,7 +36,9 @@ class _ProbeCollector(Collector):
         """Yield the current metrics to prometheus_client."""
         attempts = CounterMetricFamily("canary_probe_attempts", "Attempts by outcome", labels=(*_CELL, "outcome"))
         duration = HistogramMetricFamily(
-            "canary_probe_duration_seconds", "Good attempts, from the intended start to the last byte", labels=_CELL
+            "canary_probe_duration_seconds",
+            "Duration of successful attempts, from the scheduled start to the last byte",
+            labels=_CELL,
         )
         for cell, stats in list(self.attempts.items()):
             labels = (cell.endpoint, cell.operation, cell.connection)
@@ -42,14 +47,14 @@ class _ProbeCollector(Collector):
             _add_histogram(duration, labels, stats.good)
         calls = CounterMetricFamily(
             "canary_sdk_calls",
-            "Calls of the stream that retries as an SDK does, by outcome of the whole call",
+            "SDK-style calls by final outcome, after retries",
             labels=("endpoint", "operation", "outcome"),
         )
         for cell, stats in list(self.calls.items()):
             for outcome, count in stats.outcomes.items():
                 calls.add_metric((cell.endpoint, cell.operation, outcome), count)
         lateness = HistogramMetricFamily(
-            "canary_probe_lateness_seconds", "From the intended to the real start", labels=()
+            "canary_probe_lateness_seconds", "Delay between a probe's scheduled and actual start", labels=()
         )
         _add_histogram(lateness, (), self.lateness)
         yield from (attempts, duration, calls, lateness, *self._confirmation_metrics())
@@ -57,14 +62,14 @@ class _ProbeCollector(Collector):
     def _confirmation_metrics(self) -> Iterator[Metric]:
         probes = CounterMetricFamily(
             "canary_confirm_probes",
-            "Attempts made because another zone's had failed, by outcome",
+            "Extra attempts made to confirm a failure, by outcome",
             labels=(*_CELL, "outcome"),
         )
         for cell, stats in list(self.confirmations.items()):
             for outcome, count in stats.outcomes.items():
                 probes.add_metric((cell.endpoint, cell.operation, cell.connection, outcome), count)
         requests = CounterMetricFamily(
-            "canary_confirm_asks", "Asks of other zones, by what became of them", labels=("result",)
+            "canary_confirm_asks", "Requests received to confirm a failure, by result", labels=("result",)
         )
         total = Sum[str]()
         for counts in self.request_counts:
@@ -88,18 +93,25 @@ class Metrics:
         self._probes = _ProbeCollector()
         registry.register(self._probes)
         self._unobserved = Counter(
-            "canary_unobserved_probes", "Intended probes that say nothing", ("reason",), registry=registry
+            "canary_unobserved_probes", "Planned probes that gave no usable result", ("reason",), registry=registry
         )
-        self.partitions = Gauge("canary_partitions_covered", "Partitions that have a key", registry=registry)
+        self.partitions = Gauge(
+            "canary_partitions_covered", "Partitions for which a key to probe is known", registry=registry
+        )
         self.quarantined = Gauge(
-            "canary_quarantined_places", "Cells and keys that are asked more often", ("host",), registry=registry
+            "canary_quarantined_places", "Recently failed targets that get extra probes", ("host",), registry=registry
         )
         self.queue = Gauge("canary_queue_length", "Batches not yet acknowledged", ("host",), registry=registry)
         self.in_doubt = Gauge(
-            "canary_batches_in_doubt", "Batches that only one collector can answer for", ("host",), registry=registry
+            "canary_batches_in_doubt",
+            "Unacknowledged batches that a collector may have stored",
+            ("host",),
+            registry=registry,
         )
-        self.recused = Gauge("canary_recused", "1 while the host does not believe itself", ("host",), registry=registry)
-        self.loop_lag = Gauge("canary_loop_lag_seconds", "Longest stall of the last second", registry=registry)
+        self.recused = Gauge("canary_recused", "1 while the host's results are untrusted", ("host",), registry=registry)
+        self.loop_lag = Gauge(
+            "canary_loop_lag_seconds", "Longest event loop stall in the last second", registry=registry
+        )
         self.freshness = Gauge(
             "canary_freshness_seconds",
             "Age of another region's heartbeat in a global table",

@@ -1,6 +1,10 @@
 """Record each probe result in the counts for the collector and in the Prometheus metrics (shell).
 
-A failure also triggers an immediate report and, if it may be this host's fault, a self-check.
+A failure is also reported to the collector immediately. If this canary host may have caused the failure, the host tests
+its own network and clock (a self-check).
+
+A *cell* is one recurring probe: endpoint, operation and connection type. A request's *path* is the set of servers that
+handled it. A planned probe without a usable result is counted as *unobserved*: neither good nor bad.
 """
 
 from collections.abc import Callable
@@ -21,16 +25,17 @@ from fivenines_core.wire.observation import Level, Observation, OperationClass, 
 from fivenines_core.wire.series import Series
 
 STOOD_STILL_SECONDS = 5.0
-"""After a stall this long (a suspended machine, a stopped process), no failure is blamed on the target.
+"""If this process stalls for this long (e.g. on a suspended machine), failures meanwhile are not counted.
 
-By then a peer has hung up and a response is out of date.
+After such a stall the server has probably closed the connection, and any response is out of date.
 """
 
 
 class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     """A finished probe. ``intended`` and ``started`` are monotonic; ``at`` is the intended start in UTC.
 
-    ``table`` is the DynamoDB table or a check's service. ``asked`` describes a check's request.
+    ``table`` is the DynamoDB table or a check's service. ``one_partition`` is False for a request that touches several
+    partitions. ``request_summary`` describes a check's request, such as ``GET https://shop.example/``.
     """
 
     cell: Cell
@@ -84,10 +89,10 @@ class Recorder:
         """Count the result. Return False if it is discarded because this host stalled or has no network."""
         verdict, trace = result.verdict, result.trace
         min_stall = 0.0 if verdict.reason in TIMEOUT_REASONS else STOOD_STILL_SECONDS
-        is_late = verdict.outcome.is_bad and self._ticker.stalled_during(result.intended, trace.ended, min_stall)
-        if is_late or verdict.reason == "no_network":
+        host_stalled = verdict.outcome.is_bad and self._ticker.stalled_during(result.intended, trace.ended, min_stall)
+        if host_stalled or verdict.reason == "no_network":
             if result.level is Level.ATTEMPT:
-                self.unobserved(result.cell, result.intended, "host_lag" if is_late else verdict.reason)
+                self.unobserved(result.cell, result.intended, "host_lag" if host_stalled else verdict.reason)
             return False
         path = self.path(result)
         counter, stats = self._counters_for(result, path)
@@ -108,13 +113,16 @@ class Recorder:
         return True
 
     def _request_self_check(self, result: ProbeResult) -> None:
-        """Trigger a self-check if a store was unreachable or timed out, which may be this host's own fault."""
+        """Trigger a self-check if a table was unreachable or timed out, which may be this host's own fault."""
         lost = result.verdict.outcome in (Outcome.UNREACHABLE, Outcome.TIMEOUT)
         if lost and result.cell.operation is not OperationClass.CHECK:
             self._selfcheck.request_check()
 
     def path(self, result: ProbeResult) -> RequestPath:
-        """Return the attempt's path. A request to several partitions is attributed to one only if it failed there."""
+        """Return the servers and the partition that handled the attempt.
+
+        For a request that touches several partitions, the storage node and partition are kept only if it failed.
+        """
         trace = result.trace
         if result.cell.operation is OperationClass.CHECK:
             return self._paths.path_of_check(result.cell.endpoint, trace.address, trace.headers, result.at)

@@ -1,6 +1,7 @@
-"""Deliver one canary host's results to the collectors, resending each batch until it is settled (shell).
+"""Deliver one canary host's results to the collectors, resending each batch until it is accepted (shell).
 
-Results wait in the spool, a queue with one stream per collector. Each stream has its own sender task.
+Results wait in a queue, the *spool*. The batches for one collector form a *stream*, and each stream has its own sender
+task. If the preferred collector is down or slow, the next stream sends the new results.
 """
 
 import asyncio
@@ -78,33 +79,33 @@ class Reporter:
             self._wake()
 
     def _wake(self) -> None:
-        for work in self._work:
-            work.set()
+        for wakeup in self._work:
+            wakeup.set()
 
     async def _send(self, stream: int, transport: Transport) -> None:
         """Send one stream's batches in order, backing off while its collector is down."""
         failures = 0
         while True:
             self._work[stream].clear()
-            bound = self._spool.next(self._clock.wall(), stream)
-            if bound is None and self._spool.streams[stream].well:
+            batch = self._spool.next(self._clock.wall(), stream)
+            if batch is None and self._spool.streams[stream].well:
                 await self._wait(stream)
                 continue
-            result = await transport.offer(bound) if bound else await self._probe(transport)
+            result = await transport.offer(batch) if batch else await self._probe(transport)
             if self._apply_result(stream, result):
                 failures = 0
                 if result is SendResult.REFUSED:
                     await asyncio.sleep(PAUSE_SECONDS[2])
             else:
                 failures += 1
-                self._wake()  # another stream may now send what this one certainly has not delivered
+                self._wake()  # another stream may now take over the results that this one has not delivered
                 await asyncio.sleep(PAUSE_SECONDS[min(failures, len(PAUSE_SECONDS)) - 1])
 
     async def _wait(self, stream: int) -> None:
         """Wait for new results, or until a preferred stream has taken too long to respond."""
-        hesitation = None if self._spool.idle or stream == 0 else FAILOVER_SECONDS
+        timeout = None if self._spool.idle or stream == 0 else FAILOVER_SECONDS
         try:
-            async with asyncio.timeout(hesitation):
+            async with asyncio.timeout(timeout):
                 await self._work[stream].wait()
         except TimeoutError:
             pass

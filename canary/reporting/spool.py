@@ -1,9 +1,12 @@
 """Queue a canary host's unsent results and assign each batch to one collector, so none is counted twice (pure).
 
-A host has one *stream* per collector, each with its own boot id and sequence numbers, so that no collector sees gaps. A
-batch belongs to the stream on which it was first offered (sent). While it is *in doubt*, meaning sent without a
-response, it is resent only there, because that collector recognizes duplicates. A batch that was never sent or
-certainly not stored may go to any stream. The reasons are in ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
+Suppose that a batch is sent to collector A and no response arrives. A may have stored it, so sending it to collector B
+could count it twice. Such a batch is *in doubt*. It is resent only to A, which recognizes duplicates, while newer
+results go to B. A batch that was never sent, or was certainly not stored, may go to any collector.
+
+The batches for one collector form a *stream*. Each stream has its own id for this process run (``boot``) and its own
+sequence numbers, so that no collector sees gaps. Results that cannot be delivered are reported as *unobserved*: neither
+good nor bad. See ``docs/internals/decisions/0016-lanes-and-the-spool.md`` for the reasons.
 """
 
 from collections import deque
@@ -39,7 +42,11 @@ IN_DOUBT = "in_doubt"
 
 @dataclass(slots=True)
 class _Offer:
-    """A batch bound to a stream. ``doubtful`` means it may have arrived; ``under_way`` that it is being sent now."""
+    """A batch that is assigned to a stream and not yet acknowledged.
+
+    ``doubtful`` means that the collector may have stored it. ``given_up`` means that its results have been reported as
+    unobserved. ``in_flight`` means that it is being sent now.
+    """
 
     bound: BoundBatch
     since: float
@@ -52,8 +59,8 @@ class _Offer:
 class Stream:
     """The sending state for one collector.
 
-    ``well`` means that it responded to the last batch or has not been tried yet. ``earlier`` holds batches from earlier
-    process runs, and ``own`` the current batch of this run.
+    ``healthy`` means that the collector responded to the last batch or has not been tried yet. ``earlier`` holds
+    batches from earlier process runs, and ``current`` the batch of this run.
     """
 
     name: str
@@ -143,9 +150,12 @@ class Spool:
 
     def _may_take(self, stream: int, now: float) -> bool:
         """Return True if the stream is healthy and no preferred stream is about to send the new results."""
-        return self.streams[stream].well and all(self._passed_over(better, now) for better in self.streams[:stream])
+        return self.streams[stream].well and all(
+            self._passed_over(preferred, now) for preferred in self.streams[:stream]
+        )
 
     def _passed_over(self, stream: Stream, now: float) -> bool:
+        """Return True if the stream is unhealthy or has waited too long for a response, so the next one should send."""
         return not stream.well or (stream.offer is not None and now - stream.offer.since > FAILOVER_SECONDS)
 
     def _take_over(self, stream: Stream, now: float) -> bool:
@@ -182,14 +192,14 @@ class Spool:
         self._bind(stream, batch, now)
 
     def _bind(self, stream: Stream, batch: Batch, now: float, instead_of: Stream | None = None) -> None:
+        """Assign the batch to the stream, give it the stream's next sequence number, and store it."""
         stream.sequence += 1
         batch = msgspec.structs.replace(batch, boot=stream.boot, sequence=stream.sequence)
         bound = BoundBatch(stream.name, batch, encode(batch))
         self._store.bind(bound, now=now, instead_of=instead_of.boot if instead_of else None)
         stream.own = _Offer(bound, now, doubtful=False)
 
-    # --- results of sending
-    # -----------------------------------------------------------------------------------------------
+    # --- results of sending ---
 
     def acknowledge(self, stream: int = 0) -> None:
         """Record that the stream's batch is durable at its collector."""
@@ -200,7 +210,10 @@ class Spool:
             self._remove(state)
 
     def refuse(self, reason: str, now: float = 0.0, stream: int = 0) -> None:
-        """Handle a permanently rejected batch: reuse its sequence number for just the count of the lost results."""
+        """Handle a batch that the collector will never accept.
+
+        Its results are replaced by a count of unobserved probes, which is sent under the same sequence number.
+        """
         state = self.streams[stream]
         state.well = True
         if state.offer is not None:
@@ -238,7 +251,11 @@ class Spool:
         self._store.bind(offer.bound, now=now)
 
     def _give_up_if_old(self, state: Stream, offer: _Offer, now: float) -> None:
-        """Report a batch long in doubt as unobserved via another stream. It stays, emptied, to avoid a sequence gap."""
+        """Give up on a batch that has been in doubt for too long, if another collector is available.
+
+        Its results are queued again as a count of unobserved probes. The emptied batch stays in its stream, so that the
+        stream's sequence numbers have no gap.
+        """
         others = any(stream.well for stream in self.streams if stream is not state)
         if state.well or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
             return

@@ -1,10 +1,15 @@
 """Store a canary host's spool, its queue of unsent results, on disk so that it survives a crash (shell).
 
-A host's folder holds ``lock``, ``queue-N`` (append-only segments of the queue) and ``bound-BOOT`` (a *slot*: the
-current batch for one collector in one process run, written before it is sent). A batch and the queue's read position
-are one record, so a kill -9 between any two writes neither loses nor duplicates anything. Without ``fsync``, a power
-failure may do both to the last half minute. A failing write is logged once, and results then wait in memory, which is
-also bounded.
+A host's folder holds:
+
+* ``lock``, which keeps other canaries out.
+* ``queue-N``, the append-only *segments* of the queue. Its entries are numbered consecutively.
+* ``bound-BOOT``, one *slot* for each collector and process run (``BOOT`` is the run's id). A slot holds the batch that
+  is being sent to that collector, and is written before the batch is sent.
+
+A slot stores the batch and the queue's read position in one record, so a kill -9 between any two writes neither loses
+nor duplicates results. Without ``fsync``, a power failure may lose or duplicate the last half minute. If a write fails,
+the error is logged once, and results wait in memory, up to a limit.
 """
 
 import contextlib
@@ -32,6 +37,8 @@ SEGMENT_BYTES_MIN = 4096
 
 @dataclass(slots=True)
 class _Segment:
+    """One queue file. ``size`` is in bytes, and ``last_entry`` is the number of its newest entry."""
+
     number: int
     path: Path
     size: int = 0
@@ -93,7 +100,7 @@ class DiskStore:
     # --- the queue --------------------------------------------------------------------------------------------------------
 
     def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
-        """Append an entry. It stays in memory only if it will be sent at once and no earlier one is still there."""
+        """Append an entry, and write it to disk unless it is about to be sent and no older entry waits in memory."""
         self._number += 1
         self._put_at = now
         size = cost(content)
@@ -145,13 +152,13 @@ class DiskStore:
                 break
             self._memory.popleft()
             self._memory_cost -= size
-        gone = []
+        dropped = []
         while self._memory_cost > MAX_MEMORY_COST:
             _, _, content, size = self._memory.popleft()
             self._memory_cost -= size
-            gone.append(content)
-        if gone:
-            lost = summarize_dropped(gone, SPOOL_FULL)
+            dropped.append(content)
+        if dropped:
+            lost = summarize_dropped(dropped, SPOOL_FULL)
             self._number += 1
             self._memory.append((self._number, now, lost, cost(lost)))
             self._memory_cost += cost(lost)
@@ -174,6 +181,7 @@ class DiskStore:
         return True
 
     def _tail_for(self, size: int) -> int:
+        """Return the descriptor of the segment to append ``size`` bytes to, starting a new segment if necessary."""
         if self._tail is not None and self._segments and self._segments[-1].size + size > self._segment_bytes:
             self._close_tail()
         if self._tail is None or not self._segments:
@@ -222,7 +230,10 @@ class DiskStore:
     # --- the slots --------------------------------------------------------------------------------------------------------
 
     def bind(self, bound: BoundBatch, *, now: float, instead_of: str | None = None) -> None:
-        """Write the batch, the queue's read position and the time reported up to, as one record."""
+        """Write the batch to its slot, and delete the segments whose entries are now all in batches.
+
+        The same record holds the queue's read position and the time up to which all results have been saved.
+        """
         del now  # a batch may be built long after its results
         self._upto = max(self._upto, self._taken)
         replaced = self._slots.get(instead_of) if instead_of else None
@@ -267,10 +278,10 @@ class DiskStore:
             logger.error("the spool cannot be written, reports wait in memory only: %s", error)
         self._healthy = error is None
 
-    # --- recovery after a restart
-    # -----------------------------------------------------------------------------------------
+    # --- recovery after a restart ---
 
     def _recover(self) -> None:
+        """Restore the queue's read position and the unacknowledged batches from the files of earlier runs."""
         slots = {path: read_slot(path.read_bytes()) for path in self._folder.glob("bound-*")}
         known = [slot for slot in slots.values() if slot is not None]
         self._upto = self._taken = max((slot.upto for slot in known), default=0)
@@ -309,14 +320,14 @@ class DiskStore:
         paths = {int(path.name.removeprefix("queue-")): path for path in self._folder.glob("queue-*")}
         contents = {number: list(frames(path.read_bytes())) for number, path in paths.items()}
         self._last_segment = max(paths, default=0)
-        gone = {frame.drops for records in contents.values() for _, frame in records}
+        dropped_segments = {frame.drops for records in contents.values() for _, frame in records}
         times: list[float] = []
         for number in sorted(paths):
             records = contents[number]
             segment = _Segment(number, paths[number])
             times += [frame.at for _, frame in records]
             waiting = [frame for _, frame in records if frame.number > self._upto]
-            if number in gone or not waiting:
+            if number in dropped_segments or not waiting:
                 self._delete_segment(segment)
                 continue
             segment.size, segment.last, segment.waiting = records[-1][0], records[-1][1].number, len(waiting)

@@ -18,7 +18,11 @@ RECORD_BYTES_MAX = 16 * 1024 * 1024
 
 
 class SpoolRecord(NamedTuple):
-    """One queue entry on disk. ``drops`` is the number of the dropped segment that it accounts for, or 0."""
+    """One queue entry on disk, with its sequence number and UTC time.
+
+    When the spool is full, its oldest file is deleted, and an entry is added that counts the lost results. In such an
+    entry ``drops`` is the number of the deleted file; otherwise it is 0.
+    """
 
     number: int
     at: float
@@ -32,10 +36,11 @@ class SpoolRecord(NamedTuple):
 
 
 class Slot(msgspec.Struct, frozen=True, array_like=True):
-    """The last batch of one stream (collector) in one process run. ``body`` is empty once the batch is settled.
+    """The on-disk record of the batch that is being sent to one collector, which ``stream`` names.
 
-    All entries numbered up to ``upto`` have been taken from the queue. ``serial`` identifies this binding of a batch to
-    a stream, and ``instead_of`` the binding of another stream that it replaces.
+    ``body`` is the encoded batch, and is empty once the batch needs no more sending. All queue entries numbered up to
+    ``upto`` have been put into batches. ``serial`` numbers these records. If the batch was moved here from another
+    collector, ``instead_of`` is the serial of the record that this one replaces.
     """
 
     stream: str

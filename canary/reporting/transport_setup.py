@@ -38,7 +38,8 @@ Secret = Callable[[], str | None]
 class ResultTransport:
     """A host's spool and its transports to the collectors.
 
-    ``told_until`` is the UTC time up to which earlier runs of the host have reported everything; None on its first run.
+    ``reported_until`` is the UTC time up to which earlier runs of the host have reported everything. It is None on the
+    host's first run.
     """
 
     spool: Spool
@@ -59,7 +60,10 @@ class ResultTransport:
 
 
 def build_result_transport(config: CanaryConfig, host: Host, boot: str, token: Secret) -> ResultTransport:
-    """Build the host's spool and transports. Raises ``OSError`` if the spool's folder is unusable."""
+    """Build the host's spool and transports. Raises ``OSError`` if the spool's folder is unusable.
+
+    ``boot`` is the id of this process run.
+    """
     host_transports = build_transports(config, token, host.rank)
     names = [transport.name for transport in host_transports]
     store: SpoolStorage = MemoryStore()

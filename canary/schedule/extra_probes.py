@@ -1,13 +1,14 @@
 """Schedule extra probes after a failure, in addition to the regular plan and within a budget (pure).
 
-A cell is one combination of endpoint, operation and connection type.
+A *cell* is one recurring probe: a combination of endpoint, operation and connection type.
 
-- :class:`Quarantine` repeats a failed cell and key until it is healthy. These probes count like scheduled ones.
+- :class:`Quarantine` repeats a failed cell with the same partition key until it succeeds again. These probes count like
+  scheduled ones.
 - :class:`Confirmer` probes a cell once, immediately, when another zone has seen it fail.
 - :class:`CloseWatch` probes a cell frequently for about a minute after it failed in any zone.
 
-Attempts of the last two are evidence for alarms but not a sample of what customers get, so they are counted at their
-own level (:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). The reasons are in
+The probes of ``Confirmer`` and ``CloseWatch`` help to raise and clear alarms. They do not count towards availability,
+because they are aimed at failures and would skew it (:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). See
 ``docs/internals/decisions/0025-confirm-burst.md``.
 """
 
@@ -150,7 +151,7 @@ class Confirmer:
         self._spent: deque[float] = deque()
         self._probed_at: dict[Cell, float] = {}
         self.counts = dict.fromkeys(("looked", "own_zone", "unknown_cell", "twice", "budget"), 0)
-        """The number of requests by result."""
+        """The number of requests by result: ``looked`` if a probe was sent, or else the reason for skipping it."""
 
     def cell(self, request: ConfirmationRequest) -> Cell | None:
         """Return the cell that a request refers to, or None if this host does not probe it."""
@@ -189,10 +190,11 @@ class _Watched:
 
 
 class CloseWatch:
-    """The cells that one host probes frequently after a failure. ``per_second`` is their total budget; 0 disables it.
+    """Schedules frequent probes of recently failed cells. ``per_second`` is their total budget; 0 disables it.
 
-    If one attempt in a hundred fails, scheduled probes alone take minutes to show the recovery. Two of three probes go
-    to the address that failed. The third follows the normal rotation, to find other addresses that fail too.
+    When only one attempt in a hundred was failing, the regular probes would need minutes to prove that the failures
+    have stopped. Two of every three extra probes go to the address that failed. The third follows the normal rotation,
+    to find other addresses that fail too.
     """
 
     def __init__(self, per_second: float) -> None:

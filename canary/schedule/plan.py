@@ -1,13 +1,18 @@
-"""Compute each canary host's probe plan: its cells, their timing, and each probe's key, item and address (pure).
+"""Decide what each canary host probes and when, so that all probes are spread evenly over time (pure).
 
-A cell is endpoint × operation × connection type, and its cadence is the time between its probes. Cells with the same
-cadence form a group. With C cells and H hosts, the cadence is cut into C·H slots, one for each (cell, host), so that
+A *cell* is one recurring probe: a combination of endpoint, operation and connection type. Its *cadence* is the time
+between two of its probes by one host, and each such probe is a *tick*. For example, with 6 hosts and a cadence of 2 s,
+some host probes each cell every third of a second.
+
+Cells with the same cadence form a group. With C cells and H hosts, the cadence is cut into C·H time slots, one for each
+cell and host, so that
 
 * the region's H hosts probe one cell exactly cadence/H apart,
 * one host probes a group's C cells cadence/C apart (within gcd(C, H) slots),
 * no two probes of a group start at the same instant.
 
-Everything follows from the configuration, so hosts never need to coordinate.
+Successive ticks also rotate through the table's partition keys; one pass over all keys is a *round*. Everything follows
+from the configuration, so hosts never need to coordinate.
 """
 
 from collections.abc import Sequence
@@ -54,7 +59,11 @@ class CadenceGroup:
 
 
 class ItemKind(StrEnum):
-    """The item that a read or write uses: a permanent one, a repeatedly deleted one, or another zone's."""
+    """The test item that a read or write uses.
+
+    ``MAIN`` is permanent. ``BRIEF`` is written and deleted in turn, to test deletes. ``PEER`` is the main item of a
+    host in another zone, and is only read.
+    """
 
     MAIN = "main"
     BRIEF = "brief"
@@ -96,7 +105,10 @@ def groups(config: CanaryConfig) -> tuple[CadenceGroup, ...]:
 
 
 def quick_cells(config: CanaryConfig) -> int:
-    """Return the number of table cells at the default cadence or faster, which must respond before startup is over."""
+    """Return the number of table cells that are probed at the default cadence or faster.
+
+    Startup is complete only once all of these have had a response.
+    """
     return sum(
         cell.operation is not OperationClass.CHECK and config.cadence_of(cell.operation) <= config.cadence_seconds
         for cell in cells(config)
@@ -133,7 +145,8 @@ def address_index(tick: int, cell: int, rank: int, keys: int) -> int:
 def item_kind(operation: OperationClass, tick: int, keys: int) -> ItemKind:
     """Return the kind of item that a tick uses.
 
-    Of every four rounds over the keys, writes and reads spend one on the brief item, and reads one on a peer's.
+    In every cycle of four rounds, the last round uses the ``BRIEF`` item. In the second round, reads use a ``PEER``
+    item. All other probes use the ``MAIN`` item.
     """
     turn = tick // keys % 4
     if operation not in SINGLE_ITEM_OPERATIONS:
@@ -169,11 +182,11 @@ def item_prefix(region: str, host: str, endpoint: str, connection: str) -> str:
 
 
 def should_keep_searching(partitions_found: int, *, fruitless: int, wanted: int | None) -> bool:
-    """Return True if key discovery should continue after ``fruitless`` tries without a new partition.
+    """Return True if the search for a key in every partition should continue.
 
-    It stops at ``wanted`` partitions or after 60 such tries. ``wanted`` is None if a split has made the number unknown.
-    Then it also waits for six fruitless tries per partition found, which leaves a chance of about 1 in 400 of missing
-    one.
+    ``fruitless`` is the number of keys tried since the last new partition. The search stops at ``wanted`` partitions or
+    after 60 fruitless tries. ``wanted`` is None if a partition split has made the number unknown. The search then also
+    requires six fruitless tries per partition found, which leaves a chance of about 1 in 400 of missing one.
     """
     if wanted is None:
         return fruitless < max(FRUITLESS_TRIES, 6 * partitions_found)

@@ -1,8 +1,10 @@
 """Schedule extra attempts of a check that has failed, in addition to its regular plan (pure).
 
-A check may run only once a minute, and a single failure pages nobody. So a failed check is repeated at once, and then
-less often the longer its state stays the same: each host repeats it about 150 times in an hour's outage. Recovery is
-rechecked as closely as the onset.
+A check may run only once a minute, and a single failure is not enough to alert anyone. So a failed check is repeated at
+once, and then less and less often while it keeps failing: about 150 times per host in an outage of one hour. When the
+check succeeds again, the rechecks speed up, to confirm the recovery as quickly as the failure.
+
+Each check is identified by its ``Cell``, its entry in the probe plan.
 """
 
 from collections.abc import Mapping
@@ -23,6 +25,8 @@ MAX_FOLLOWED = 256
 
 @dataclass(slots=True)
 class _RecheckState:
+    """One check that is being repeated: the address that failed, and the monotonic times of its recent history."""
+
     address: str | None
     began_at: float
     changed_at: float

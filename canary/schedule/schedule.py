@@ -1,8 +1,10 @@
 """Generate the ticks, or intended start times, of a canary host's recurring probes (pure).
 
-A tick is due at its intended time whether or not earlier probes have finished. One that cannot start within one
-cadence, or the probe deadline if that is shorter, is reported as missed rather than dropped. Times are monotonic
-seconds.
+Each recurring probe (a *cell*) runs once per *cadence*, a fixed number of seconds. Its *phase* is its offset within the
+cadence, as a fraction. With a cadence of 2 s and a phase of 0.25, its ticks are at 0.5 s, 2.5 s, 4.5 s and so on.
+
+A tick is due whether or not earlier probes have finished. A tick that cannot start within one cadence, or within the
+probe deadline if that is shorter, is reported as missed. Times are monotonic seconds.
 """
 
 import heapq
@@ -61,6 +63,7 @@ class Schedule:
         heapq.heapify(self._due)
 
     def _first(self, start: float) -> list[int]:
+        """Return the number of each cell's first tick at or after ``start``."""
         elapsed = (start - self._origin) / self._cadence
         return [math.ceil(elapsed - phase) for phase in self._phases]
 

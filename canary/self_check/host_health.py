@@ -1,12 +1,12 @@
 """Decide from a canary host's self-checks if its probe results can be trusted (pure).
 
-The host checks itself every second (:class:`SelfCheckResult`). It marks itself untrusted ("recused") when the same
-check fails twice in a row, or at once if its event loop stalled for over half a second. It is trusted again after five
-good seconds.
+A canary with a broken network or clock would blame the service for its own problem. So the host checks itself every
+second (:class:`SelfCheckResult`). It marks itself untrusted ("recused") when the same check fails twice in a row, or at
+once if its event loop stalled for over half a second. It is trusted again after five good seconds.
 
-A *refused* echo request to another zone shows that the network works and a process is down, so it does not count
-against this host. Only a missing response counts, and only from two zones at once, since a single silent zone may
-itself be at fault.
+One check sends an echo request to the canary of each other zone. A refused connection does not count against this host,
+because it shows that the network works. A missing response counts only if two zones are silent at once, because a
+single silent zone may itself be at fault.
 """
 
 from collections import deque
@@ -36,8 +36,9 @@ class EchoResult(StrEnum):
 class SelfCheckResult:
     """The measurements of one self-check.
 
-    ``clock_offset_ms`` is our clock minus the other canaries', or None if none responded. ``fd_share`` is the fraction
-    of the file descriptor limit in use.
+    ``loopback``, ``own_zone`` and ``other_zones`` are the results of echo requests. ``lag_ms`` is the event loop's
+    longest stall. ``clock_offset_ms`` is our clock minus the other canaries', or None if none responded. ``fd_ratio``
+    is the fraction of the file descriptor limit in use.
     """
 
     loopback: EchoResult

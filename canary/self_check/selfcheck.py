@@ -114,7 +114,9 @@ class SelfCheckRunner:
     ) -> None:
         """Set up the checks.
 
-        ``peers`` are zones whose canary runs on another machine. That may be powered off, so their silence is ignored.
+        ``echoes`` maps each zone to the address of its canary's ``/echo`` endpoint. ``peers`` are the zones whose
+        canary runs on another machine. Such a machine may be powered off, so its silence does not count against this
+        host. ``on_change`` is called when the host becomes trusted or untrusted, or the reasons change.
         """
         self._host = host
         self._zone = zone
@@ -194,7 +196,7 @@ class SelfCheckRunner:
             own_zone=own[0],
             other_zones={zone: echo for zone, (echo, _) in by_zone.items() if zone not in self._peers},
             lag_ms=self._ticker.worst_ms(self._host),
-            # One clock that agrees with ours is enough: then the other one is wrong.
+            # Use the smallest offset: if any other clock agrees with ours, assume that ours is right.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
             fd_share=_fd_usage(),
         )

@@ -69,9 +69,9 @@ async def listening(
         stack.push_async_callback(listener.close)
         _ALL_LISTENERS.add(listener)
         listener.sweep()
-        for bound in await _bind(host, port, stack):
-            listener.loop.add_reader(bound, listener.accept, bound)
-            stack.callback(listener.loop.remove_reader, bound)
+        for server_socket in await _bind(host, port, stack):
+            listener.loop.add_reader(server_socket, listener.accept, server_socket)
+            stack.callback(listener.loop.remove_reader, server_socket)
         yield
 
 
@@ -188,10 +188,11 @@ class _Listener:
             self.loop.add_reader(bound, self.accept, bound)
 
     def _is_full(self) -> bool:
-        """Return True at the connection limit, or if this listener has used up its file descriptors.
+        """Return True if this listener is at its connection limit or has used its share of the file descriptors.
 
-        Once all listeners together hold a third of the descriptors, each may grow only to an equal fraction of that
-        third. So together they stay below two thirds, and a third is left for probes, feeds, files and pages.
+        There is no such share until all listeners together hold a third of the process's descriptors. From then on, a
+        listener may grow only while it holds less than that third divided by the number of listeners. So together they
+        stay below two thirds, and a third is left for outgoing connections and files.
         """
         held, limit = len(self.connections), resource.getrlimit(resource.RLIMIT_NOFILE)[0]
         counts = [len(listener.connections) for listener in _ALL_LISTENERS.copy()]

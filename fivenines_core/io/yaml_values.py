@@ -1,7 +1,7 @@
-"""Convert YAML scalars to typed values, guided by the model's JSON Schema (pure but for the home folder).
+"""Convert YAML scalars to typed values, guided by the model's JSON Schema (pure, apart from expanding ``~``).
 
-A string setting gets its text as written. A number whose name ends in a unit accepts any duration, and a number whose
-maximum is 1 accepts a percentage.
+A string setting gets its text as written. A number whose name ends in a unit accepts any duration: ``deadline_seconds:
+500ms`` becomes 0.5. A number whose maximum is 1 accepts a percentage: ``99.9 %`` becomes 0.999.
 """
 
 import re
@@ -27,7 +27,8 @@ _NON_PATH_SETTINGS = ("body", "send", "expect", "headers", "labels")
 class SchemaShape:
     """The types and keys that a schema allows at one position in a file, across all its alternatives.
 
-    ``setting`` is the nearest enclosing key that the schema names.
+    ``setting`` is the nearest enclosing key that the schema names. For a duration, ``per_second`` is the number of the
+    setting's units in a second (1000 for ``_ms``); otherwise it is None.
     """
 
     def __init__(self, schemas: Iterable[Schema] = (), definitions: Schema | None = None, setting: str = "") -> None:

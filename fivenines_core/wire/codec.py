@@ -53,7 +53,11 @@ class Batch(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
 
 
 class IntervalRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Integer counts of one series in one five-minute interval, at its newest version."""
+    """Integer counts of one series (a combination of dimensions) in the five-minute interval from ``start``.
+
+    ``version`` is the interval's revision: 0 while it is still open, and higher each time it is sealed (made final).
+    ``recused`` means that the reporting host had marked its own results as untrusted.
+    """
 
     series: Series
     start: int

@@ -1,22 +1,28 @@
-"""Binary columnar frames for millions of counters, used by ``POST /v1/counters`` and the counter feed (pure).
+"""Encode and decode the compact binary format in which servers report millions of request counters (pure).
 
-A **frame** is ``magic "5NC1", u32 header length, u64 frame length`` (little-endian, like all that follows), a msgpack
-header, and arrays, each padded with zeros to a multiple of 8 bytes. The header determines the arrays:
+A *series* is one combination of dimensions, such as table, operation and zone. To avoid repeating those strings, a
+sender gives each series a number. It first sends a :class:`Names` frame: "series 7 is writes to the table orders".
+After that it sends only :class:`Counts` frames: "in this second, series 7 had 120 more successes". The collector
+receives both at ``POST /v1/counters``. It passes the counts on to the alarm engine as :class:`Told` frames, in an
+ordered log called the counter feed.
 
-* :class:`Counts`: increments of many series in one UTC second (or the few seconds that end there). Each
-  :class:`Section` has ``u32[count]`` series numbers in strictly ascending order (none if ``first`` is given: the
-  numbers are then ``first … first + count - 1``) and ``count`` unsigned increments of ``width`` bytes.
-* :class:`Names`: the dimensions behind the sender's series numbers. It has ``u32[count]`` numbers (none with
-  ``first``), then for each :class:`Column` ``u16[distinct]`` lengths in bytes, the concatenated UTF-8 texts, and,
-  unless the column is ``constant``, ``u32[count]`` codes: 0 is None, ``k`` the k-th text.
-* :class:`Told`: an accepted :class:`Counts` as an entry of the feed that the alarm engine reads. Its series numbers are
-  the collector's, with one numbering for all senders.
+**Layout.** A frame is ``magic "5NC1", u32 header length, u64 frame length``, a msgpack header, and arrays. All integers
+are little-endian. Each array is padded with zeros to a multiple of 8 bytes. The header determines the arrays:
 
-**Increments, not totals.** A sender counts what is new since its last batch, numbers its batches 1, 2, 3, … and resends
-each until it is acknowledged. So every event is counted exactly once, in the interval in which it happened. Cumulative
-totals would make up for a lost batch, but would report its failures in a later interval than customers had them, and
-the last batch before a restart would vanish unnoticed. With increments, a permanently lost batch is a gap in the
-sender's sequence numbers: it is shown as unobserved and affects no other interval.
+* :class:`Counts` covers one UTC second (or the few seconds that end there). Each of its sections has ``u32[count]``
+  series numbers in strictly ascending order, then ``count`` unsigned increments of ``width`` bytes. If ``first`` is
+  given, the array of numbers is omitted, and the numbers are ``first … first + count - 1``.
+* :class:`Names` has ``u32[count]`` series numbers (omitted if ``first`` is given). Then each :class:`Column` has
+  ``u16[distinct]`` text lengths in bytes and the concatenated UTF-8 texts. Unless the column is ``constant``,
+  ``u32[count]`` codes follow, one per series: 0 is None, and ``k`` is the k-th text.
+* :class:`Told` is laid out like :class:`Counts`, but uses the collector's series numbers, which are the same for all
+  senders.
+
+**Increments, not totals.** A sender counts what is new since its last batch. It numbers its batches 1, 2, 3, … and
+resends each until it is acknowledged. So every event is counted exactly once, in the interval in which it happened. A
+batch that is lost for good leaves a gap in the sequence numbers, which is shown as missing data and affects no other
+interval. Cumulative totals would make up for a lost batch, but they would report its failures later than they happened,
+and the last batch before a restart would vanish unnoticed.
 """
 
 import struct
@@ -41,9 +47,9 @@ NUMBER_MAX = 2**24
 """Exclusive limit of a sender's series numbers. Keep them dense: the collector uses 4 bytes each, up to the highest."""
 
 PLACES: tuple[str, ...] = (*[str(o) for o in OUTCOMES], *[f"bucket_{n}" for n in range(BUCKETS)])
-"""Names of the counters that a section can hold: an outcome or a latency bucket (``LATENCY_BOUNDS_MS``).
+"""The names of the counters that each series has: one per outcome, then one per latency bucket.
 
-The order is that of :mod:`fivenines_core.wire.counts`.
+The ``place`` field of a section holds one of these names. The order is that of :mod:`fivenines_core.wire.counts`.
 """
 
 Numbers = NDArray[np.uint32]
@@ -56,7 +62,11 @@ class FrameError(ValueError):
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The description of one column of increments: its counter (``place``), length and bytes per value."""
+    """The description of one array of increments in a frame.
+
+    ``place`` names the counter to increment, such as ``success`` (see ``PLACES``). ``count`` is the number of series
+    and ``width`` the bytes per increment. ``first`` is the first series number if the numbers are consecutive.
+    """
 
     place: str
     count: int
@@ -67,8 +77,9 @@ class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
 class Counts(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="counts"):
     """The header of a batch of increments. ``(host, boot, sequence)`` identifies it; duplicates are ignored.
 
-    ``at`` is a UTC epoch second. ``dropped`` is the number of increments that the sender discarded since its last batch
-    because it reached its own limit. It is stored and shown, but never counted.
+    ``boot`` is the id of one run of the sending process. ``at`` is the UTC epoch second that was counted. ``dropped``
+    is the number of increments that the sender discarded since its last batch because it reached its own limit. That
+    number is stored and shown, but is not part of any statistic.
     """
 
     host: str
@@ -84,7 +95,9 @@ class Counts(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 class Column(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The description of one dimension of :class:`~fivenines_core.wire.series.Series` in a :class:`Names` frame.
 
-    Omitted dimensions are None, except ``host`` and ``zone``, which default to the sender's.
+    ``distinct`` is the number of different texts and ``text_bytes`` their total size. ``constant`` means that all
+    series have the same value. Omitted dimensions are None, except ``host`` and ``zone``, which default to the
+    sender's.
     """
 
     dimension: str
@@ -96,7 +109,7 @@ class Column(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 class Names(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="names"):
     """The header of a frame that defines series numbers.
 
-    It may be resent at any time. A number never changes its meaning within one ``boot``.
+    The frame may be resent at any time. A number keeps its meaning for one run of the sending process (``boot``).
     """
 
     host: str
@@ -108,7 +121,11 @@ class Names(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
 
 
 class Told(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="told"):
-    """The header of a counter feed entry. ``cursor`` grows; ``received_at`` (the collector's clock) never decreases."""
+    """The header of a batch that the collector has accepted, as the alarm engine reads it from the counter feed.
+
+    ``cursor`` is the entry's position in the feed, and always grows. ``received_at`` is the collector's UTC time, and
+    never decreases. The other fields are those of :class:`Counts`.
+    """
 
     cursor: int
     received_at: float
@@ -129,7 +146,7 @@ H = TypeVar("H", bound=Header)
 
 @dataclass(frozen=True, slots=True)
 class Increments:
-    """A section with its arrays: add ``values[k]`` to the counter ``place`` of the series ``numbers[k]``."""
+    """A decoded section: add ``values[k]`` to the counter named ``place`` of the series ``numbers[k]``."""
 
     place: str
     numbers: Numbers

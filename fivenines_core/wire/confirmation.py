@@ -1,4 +1,4 @@
-"""Messages by which a collector requests other canaries to repeat a probe that has just failed for one (pure).
+"""Messages by which a collector asks canaries in other zones to repeat a probe that has just failed (pure).
 
 ``GET /v1/asks?after=NUMBER&wait=SECONDS`` returns one :class:`ConfirmationRequests`, waiting up to ``wait`` seconds for
 the first request after ``NUMBER``. Without ``after`` it responds at once with the number to start from. With JetStream
@@ -15,9 +15,10 @@ WAIT_SECONDS_MAX = 30.0
 
 
 class ConfirmationRequest(msgspec.Struct, frozen=True, kw_only=True):
-    """A failure that hosts in other zones should confirm or contradict. ``at`` is the collector's UTC time.
+    """A failed probe that canaries in other zones should repeat. ``at`` is the collector's UTC time.
 
-    ``partition`` and ``address`` locate the failure, as far as its observer knew. The same ones are probed if possible.
+    ``zone`` and ``host`` name the canary that saw the failure. The repeated probe uses the same ``partition`` and
+    ``address`` if they are known.
     """
 
     number: int

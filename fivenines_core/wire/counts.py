@@ -1,8 +1,9 @@
-"""Sum readings into integer count vectors by series and five-minute interval, the rows of the ledger (pure).
+"""Sum per-second readings into five-minute rows for the ledger, the collector's long-term store of counts (pure).
 
-A count vector has a fixed width: one element per outcome, then one per latency bucket. Merging is vector addition,
-which is associative and commutative, so any order of arrival gives the same ledger. The vectors are tuples here, and
-columns of an array in :mod:`collector.ledger.columns`.
+Each row belongs to one series (a combination of host, table, operation and other dimensions) and holds a count vector.
+The vector has a fixed width: one element per outcome, then one per latency bucket. Rows are merged by adding their
+vectors, so any order of arrival gives the same ledger. The vectors are tuples here, and columns of an array in
+:mod:`collector.ledger.columns`.
 """
 
 from collections.abc import Iterable

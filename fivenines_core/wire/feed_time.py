@@ -1,7 +1,11 @@
-"""Timestamp feed entries from the collector's clock, ignoring small backward steps but following large ones (pure)."""
+"""Choose the timestamp of the next entry in the feed, the collector's ordered log of results (pure).
+
+If the clock steps back a little, the previous timestamp is repeated, so that time in the feed does not run backwards.
+If the clock steps back a lot, it is assumed to have been corrected, and the timestamps follow it.
+"""
 
 SET_BACK_SECONDS = 5.0
-"""A larger backward step means that the clock was reset. After a smaller one, feed time waits for the clock."""
+"""The largest backward step of the clock that is ignored."""
 
 
 def feed_time(newest: float, clock: float) -> float:

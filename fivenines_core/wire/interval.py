@@ -1,4 +1,4 @@
-"""The UTC-aligned five-minute interval, the unit of the ledger and of the SLA (pure)."""
+"""Helpers for the UTC-aligned five-minute intervals in which counts are stored and the SLA is measured (pure)."""
 
 INTERVAL_SECONDS = 300
 

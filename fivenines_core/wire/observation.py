@@ -32,7 +32,7 @@ class OperationClass(StrEnum):
 
     @property
     def side(self) -> str:
-        """The side, ``write`` or ``read``. Availability is computed separately for each."""
+        """The operation's category, ``write`` or ``read``. Availability is computed separately for each."""
         return "write" if self in (OperationClass.WRITE, OperationClass.TRANSACTION, OperationClass.CONTROL) else "read"
 
 
@@ -98,10 +98,10 @@ BAD = frozenset({Outcome.SERVER_FAULT, Outcome.TIMEOUT, Outcome.UNREACHABLE, Out
 class Observation:
     """One failed or excluded attempt in full. Durations are in ms; ``at`` is the intended start in UTC epoch seconds.
 
-    ``router``, ``node`` and their zones are the attempt's path, as far as the observer could learn it from the pinned
-    address and the response's ``x-router``, ``x-replica`` and ``x-partition`` headers. ``software_version`` is the
-    responding router's ``x-fivenines-version`` header. ``reason`` is a short code from a bounded set, e.g.
-    ``dns_empty``, ``connect_refused``, ``certificate_expired``, ``http_500``, ``deadline``, ``crc_mismatch``,
+    ``router`` is the front-end server that received the request, and ``node`` the storage node that served it. They are
+    known only as far as the address and the response's ``x-router``, ``x-replica`` and ``x-partition`` headers reveal
+    them. ``software_version`` is the router's ``x-fivenines-version`` header. ``reason`` is a short code from a bounded
+    set, e.g. ``dns_empty``, ``connect_refused``, ``certificate_expired``, ``http_500``, ``deadline``, ``crc_mismatch``,
     ``stale_read``.
     """
 

@@ -16,10 +16,10 @@ DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_b
 
 
 def service_of(table: str, operation: str) -> str | None:
-    """Return the service that ``table`` refers to, or None if it is a table of a store.
+    """Return the service that the ``table`` dimension names, or None if it names an ordinary database table.
 
-    A service's counts are stored under the table name ``shop`` (for checks) or ``shop/part``. No DynamoDB table has
-    ``/`` in its name.
+    Counts of other services reuse the ``table`` dimension. The service ``shop`` appears as ``shop`` in its checks, and
+    as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name.
     """
     name, slash, _ = table.partition("/")
     return name if name and (slash or operation == OperationClass.CHECK) else None
@@ -29,10 +29,12 @@ def service_of(table: str, operation: str) -> str | None:
 class Series:
     """The dimensions of a count. ``None`` means that the observer could not know.
 
-    ``zone`` is the observer's zone (canary, customer) or the server's own zone (server vantage). ``host`` is the canary
-    host, the server, or the customer's name. ``software_version`` is that of the responding router or service. It is in
-    the feed, so that the alarm engine can compare versions, but not in the ledger's rows
-    (:func:`fivenines_core.wire.counts.collect`).
+    ``vantage`` says who counted: a canary, a customer's client or the server itself. ``host`` and ``zone`` are that
+    observer's name and zone. ``router`` is the front-end server that received the request, and ``node`` the storage
+    node that served it.
+
+    ``software_version`` is that of the responding router or service. It is in the feed, so that the alarm engine can
+    compare versions, but not in the long-term counts (:func:`fivenines_core.wire.counts.collect`).
     """
 
     vantage: Vantage

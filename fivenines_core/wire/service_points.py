@@ -12,14 +12,15 @@ SOURCES = (
     (Vantage.CUSTOMER, Level.ATTEMPT),
     (Vantage.CUSTOMER, Level.CALL),
 )
-"""Sources of counts, in order of preference. They are never summed: a service uses the first that has counts."""
+"""The observers and units that counts can come from, best first. A service uses only the first that has counts."""
 MAX_SERVICES = 100
 
 
 class Point(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """One time step of a service's counts from one source. Points from several ledgers can be summed.
+    """One service's counts in the time step that begins at ``start``. Points from several collectors can be summed.
 
-    ``counts`` is good and bad (kind ``tables``) or the latency histogram.
+    ``source`` is an index into ``SOURCES``. ``counts`` holds the numbers of good and bad requests if the query's kind
+    is ``tables``, and the latency histogram otherwise.
     """
 
     service: str

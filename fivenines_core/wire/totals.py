@@ -1,4 +1,7 @@
-"""Columnar sums of outcomes and latencies per interval, by table or by zone and endpoint, for reports (pure).
+"""Sums of request counts per five-minute interval, held in numpy arrays, from which reports are computed (pure).
+
+There are three *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` sums outcomes by zone and endpoint, and
+``latency`` sums the latency histograms of successes by table.
 
 A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
 in which each column is base64 of deflated little-endian 64-bit integers.
@@ -19,15 +22,17 @@ from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 
 KINDS = {"tables": OUTCOME_COLUMNS, "cells": OUTCOME_COLUMNS, "latency": LATENCY_COLUMNS}
-"""The columns of each kind of totals: outcomes by table, outcomes by zone and endpoint, success latency by table."""
+"""The column names of each kind of totals."""
 
 Ints = NDArray[np.int64]
 
 
 class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The dimensions of a sum. Those that the kind sums over are None.
+    """The dimensions of a sum. A dimension is None if this kind of totals adds up all of its values.
 
-    ``at_node`` means counted at a storage node (server vantage). ``recused`` means counted by an untrusted host.
+    ``vantage`` says who counted: a canary, a customer's client or a server. ``at_node`` means that a storage node
+    counted. ``recused`` means that the counting host had marked its results as untrusted. ``excluded`` means that an
+    operator removed the counts from the statistics.
     """
 
     vantage: Vantage
@@ -64,10 +69,11 @@ class _EncodedTotals(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class Totals:
-    """A table of sums, stored as columns. Row ``i`` holds ``counts[:, i]`` for ``keys[key[i]]`` in one interval.
+    """A table of sums, stored as columns.
 
-    The interval is ``start[i]`` (UTC epoch seconds), at its ``version[i]`` (0: not sealed yet); ``counts`` has a row for each
-    of the kind's columns (:data:`KINDS`), in their order.
+    Row ``i`` has the dimensions ``keys[key[i]]`` and covers the interval that begins at ``start[i]`` (UTC epoch
+    seconds). Its sums are ``counts[:, i]``, in the order of ``KINDS[kind]``. ``version[i]`` is the revision of the
+    interval's stored counts; 0 means that the interval is not sealed (final) yet.
     """
 
     kind: str
@@ -140,11 +146,11 @@ def merge_totals(inputs: Sequence[Totals]) -> Totals:
         return Totals.empty(inputs[0].kind if inputs else "tables")
     key, start, version, counts = joined
     order = sort_order(key, start)
-    firsts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
-    sums = sum_groups(counts, order, firsts)
-    lowest, highest = (ufunc.reduceat(version[order], firsts) for ufunc in (np.minimum, np.maximum))
+    group_starts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
+    sums = sum_groups(counts, order, group_starts)
+    lowest, highest = (ufunc.reduceat(version[order], group_starts) for ufunc in (np.minimum, np.maximum))
     versions = np.where(lowest == 0, 0, highest)
-    return Totals(inputs[0].kind, keys, key[order][firsts], start[order][firsts], versions, sums)
+    return Totals(inputs[0].kind, keys, key[order][group_starts], start[order][group_starts], versions, sums)
 
 
 def sort_order(key: Ints, start: Ints) -> Ints:
@@ -155,15 +161,15 @@ def sort_order(key: Ints, start: Ints) -> Ints:
     return np.argsort(key * (start.max() - first + 1) + (start - first), kind="stable")
 
 
-def sum_groups(counts: Ints, order: Ints, firsts: Ints) -> Ints:
-    """Reorder the columns of ``counts`` by ``order``, and sum each group that starts at an index in ``firsts``.
+def sum_groups(counts: Ints, order: Ints, group_starts: Ints) -> Ints:
+    """Reorder the columns of ``counts`` by ``order``, and sum each group that begins at one of ``group_starts``.
 
     This works row by row, because numpy blocks other threads while it adds, which would take seconds for the millions
     of columns of a report.
     """
-    if not len(firsts):
+    if not len(group_starts):
         return np.zeros((len(counts), 0), dtype=np.int64)
-    return np.array([np.add.reduceat(row[order], firsts) for row in counts], dtype=np.int64)
+    return np.array([np.add.reduceat(row[order], group_starts) for row in counts], dtype=np.int64)
 
 
 def _concatenate(inputs: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[Ints, Ints, Ints, Ints]]:

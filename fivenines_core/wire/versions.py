@@ -24,9 +24,9 @@ def header_text(value: str) -> str:
 
 
 class VersionLimiter:
-    """Limits the distinct versions of one source per period.
+    """Limits how many distinct software versions of one service are counted per half hour.
 
-    Each version creates new series, and a misconfigured header may differ in every response.
+    Each version gets its own set of counters, and a misconfigured header may differ in every response.
     """
 
     def __init__(self) -> None:

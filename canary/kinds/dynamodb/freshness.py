@@ -1,10 +1,14 @@
-"""Track a global table's replication lag, as the age of other regions' heartbeat items in our replica (pure)."""
+"""Track how far our replica of a DynamoDB global table lags behind the other regions (pure).
+
+The canary in each region keeps writing the current time to a heartbeat item. The age of another region's heartbeat, as
+read from our replica, is the replication lag from that region.
+"""
 
 from canary.client.classify import Verdict, failed
 from fivenines_core.wire.observation import Phase
 
 WARNING_GAP_SECONDS = 2.0
-"""The minimum time between warnings. Each is stored in full, so not every probe carries one."""
+"""The minimum time between warnings. The collector stores every warning, so not every probe should carry one."""
 
 
 class Freshness:
@@ -18,10 +22,11 @@ class Freshness:
         self._warned = float("-inf")
 
     def read(self, source: str, written: float | None, *, wall: float, at: float) -> None:
-        """Record a read of the heartbeat written at UTC ``written``, or None if missing. ``at`` is monotonic.
+        """Record a read of the heartbeat of the region ``source``.
 
-        A heartbeat is at least as old as the time we have seen it unchanged, so a writer's fast clock cannot hide
-        stalled replication.
+        ``written`` is the UTC time in the heartbeat, or None if the item is missing. ``wall`` and ``at`` are the UTC
+        and the monotonic time of the read. A heartbeat counts as at least as old as the time for which we have seen it
+        unchanged, so a writer's fast clock cannot hide stalled replication.
         """
         known = self._first_seen.get(source)
         if known is None or known[0] != written:
@@ -30,7 +35,7 @@ class Freshness:
         self._stale = self._stale | {source} if age > self._limit else self._stale - {source}
 
     def unreadable(self, source: str) -> None:
-        """Record that our own region did not respond, which neither starts nor ends a warning."""
+        """Record that the heartbeat of ``source`` could not be read. This neither starts nor ends a warning."""
         self.ages.pop(source, None)
 
     def warning(self, at: float) -> Verdict | None:

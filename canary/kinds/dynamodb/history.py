@@ -1,18 +1,21 @@
 """Detect stale reads and lost writes by tracking the versions of an item that a read may return (pure).
 
-Each item has one writer. A write is *pending* from its start until it is acknowledged or ``SETTLE_SECONDS`` have
-passed. Until then it may take effect at any moment, even after a later write was acknowledged. The *floor* of a write
-is the lowest version that was pending when it began (its own if none was); no lower version can take effect after it.
-The floor is stored in the item, so that a host in another zone can use it too.
+Each test item has one writer, which gives every write a higher version. If write 7 was acknowledged and a later
+strongly consistent read returns version 6, that read is normally stale. But suppose that write 6 had timed out. The
+server may then have applied it after write 7, so version 6 is a valid result. This module reports only results that
+cannot be right.
 
-A *fact* is a write known to have taken effect, from an acknowledgement (own items) or a read that returned it (any
-item). A read that *begins later* must not return a version below the fact's floor:
+* A write is *pending* from its start until it is acknowledged or ``SETTLE_SECONDS`` have passed. A pending write may
+  take effect at any moment.
+* The *floor* of a write is the lowest version that was pending when it began, or its own version if none was. In the
+  example, the floor of write 7 is 6. No version below the floor can take effect after the write. The floor is stored in
+  the item, so that a reader in another zone can use it too.
+* A *fact* is a write that is known to have taken effect, because it was acknowledged or a read returned it.
+* A *boot* is one run of the writing process.
 
-* for a strong read, every fact applies at once;
-* for an eventual read, a fact applies once it is older than the user's ``eventual_age_seconds``.
-
-Only results that cannot be right are reported as wrong. Times are monotonic seconds. A *boot* is one run of the writing
-process.
+A read that begins after a fact is known must not return a version below that fact's floor. For a strongly consistent
+read this applies at once. For an eventually consistent read it applies once the fact is older than the setting
+``eventual_age_seconds``. Times are monotonic seconds.
 """
 
 from collections.abc import Iterator
@@ -30,7 +33,10 @@ _FACTS_PER_BOUND = 8
 
 
 class Fact(msgspec.Struct, frozen=True, gc=False):
-    """A write known to have taken effect, and ``since`` when. If ``settled``, no earlier boot's write can follow."""
+    """A write that is known to have taken effect. ``since`` is the time at which that became known.
+
+    ``settled`` means that no write from an earlier run of the writer can still take effect after this one.
+    """
 
     version: int
     floor: int
@@ -123,7 +129,11 @@ class WriteHistory:
             del item.pending[version]
 
     def _add_fact(self, item: _ItemHistory, fact: Fact) -> None:
-        """Add a fact, keeping the newest and older ones an eighth of the age limit apart; more would add nothing."""
+        """Add a fact to the item, and thin out the older ones.
+
+        The newest fact is always kept. Older facts are kept about an eighth of ``eventual_age_seconds`` apart, which is
+        precise enough to check eventually consistent reads.
+        """
         facts = item.facts
         if facts and fact.version <= facts[-1].version:
             return
@@ -142,38 +152,38 @@ class WriteHistory:
         return ReadBaseline(at, item.facts if item else ())
 
     def end_read(
-        self, key: ItemKey, before: ReadBaseline, got: ItemValue | None, *, strong: bool, at: float, own: bool = True
+        self, key: ItemKey, before: ReadBaseline, value: ItemValue | None, *, strong: bool, at: float, own: bool = True
     ) -> WrongResponse | None:
         """Check a read's result, and return None if it may be right. ``own`` means that this host writes the item."""
         item = self._items.get(key)
-        if own and got is not None and got.boot == self._boot and got.version > (item.attempted if item else 0):
+        if own and value is not None and value.boot == self._boot and value.version > (item.attempted if item else 0):
             return WrongResponse(
-                "wrong_value", f"version {got.version} was never written, the last is {_last_attempted(item)}"
+                "wrong_value", f"version {value.version} was never written, the last is {_last_attempted(item)}"
             )
         wrong = None
-        if got is None or (
-            before.facts and got.version < before.facts[-1].floor
+        if value is None or (
+            before.facts and value.version < before.facts[-1].floor
         ):  # floors only grow, so any other version satisfies all facts
-            binding = [f for f in before.facts if strong or f.since + self._age < before.at]
+            applicable_facts = [f for f in before.facts if strong or f.since + self._age < before.at]
             wrong = (
-                self._check_missing(item, binding, before, strong=strong)
-                if got is None
-                else _check_stale(got, binding, before)
+                self._check_missing(item, applicable_facts, before, strong=strong)
+                if value is None
+                else _check_stale(value, applicable_facts, before)
             )
-        if wrong is None and got is not None and not own:
+        if wrong is None and value is not None and not own:
             self._add_fact(
                 self._items.setdefault(key, _ItemHistory()),
-                Fact(got.version, got.floor, got.boot, at, settled=got.settled),
+                Fact(value.version, value.floor, value.boot, at, settled=value.settled),
             )
         return wrong
 
     def _check_missing(
-        self, item: _ItemHistory | None, binding: list[Fact], before: ReadBaseline, *, strong: bool
+        self, item: _ItemHistory | None, applicable_facts: list[Fact], before: ReadBaseline, *, strong: bool
     ) -> WrongResponse | None:
         """Check a read that found no item: valid if none is known to exist or the last write may be a delete."""
-        if item is None or not binding:
+        if item is None or not applicable_facts:
             return None
-        newest = binding[-1]
+        newest = applicable_facts[-1]
         if newest.deletes or item.last_delete >= newest.floor > 0 or (item.brief and not newest.settled):
             return None
         reason = "lost_write" if strong else "stale_read"
@@ -188,20 +198,20 @@ def _age_ms(fact: Fact, before: ReadBaseline) -> int:
     return round((before.at - fact.since) * 1000)
 
 
-def _check_stale(got: ItemValue, binding: list[Fact], before: ReadBaseline) -> WrongResponse | None:
-    newer = list(_contradicting_facts(got, binding))
+def _check_stale(value: ItemValue, applicable_facts: list[Fact], before: ReadBaseline) -> WrongResponse | None:
+    newer = list(_contradicting_facts(value, applicable_facts))
     if not newer:
         return None
     first, last = newer[0], newer[-1]
     if last.deletes:
         return WrongResponse(
-            "resurrected_delete", f"version {got.version}, deleted by {last.version} {_age_ms(last, before)} ms ago"
+            "resurrected_delete", f"version {value.version}, deleted by {last.version} {_age_ms(last, before)} ms ago"
         )
     return WrongResponse(
-        "stale_read", f"stale by {_age_ms(first, before)} ms: version {got.version}, {last.version} was there before"
+        "stale_read", f"stale by {_age_ms(first, before)} ms: version {value.version}, {last.version} was there before"
     )
 
 
-def _contradicting_facts(got: ItemValue, binding: list[Fact]) -> Iterator[Fact]:
+def _contradicting_facts(value: ItemValue, applicable_facts: list[Fact]) -> Iterator[Fact]:
     """Return the facts that rule out this version. Another boot's versions count only once its writes have settled."""
-    return (f for f in binding if got.version < f.floor and (f.settled or got.boot == f.boot))
+    return (f for f in applicable_facts if value.version < f.floor and (f.settled or value.boot == f.boot))

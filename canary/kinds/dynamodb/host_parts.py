@@ -1,4 +1,8 @@
-"""The bundle of components that one canary host's probes use, built by :mod:`canary.process` (shell)."""
+"""The objects that one canary host needs to send probes and report their results, in one container (shell).
+
+A canary host is one independent sender of probes within a canary process. :mod:`canary.process` builds a container for
+each host and passes it to :class:`canary.worker.Worker` and to the DynamoDB probes.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -24,10 +28,22 @@ from canary.self_check.selfcheck import SelfCheckRunner
 
 @dataclass(frozen=True, slots=True)
 class HostComponents:
-    """The components of one canary host. ``metrics`` and ``stores`` are shared with the process's other hosts.
+    """The components of one canary host.
 
-    ``everyone`` lists all hosts of the region, ``asker`` is the HTTP client, and ``way`` is the transport to the
-    collectors.
+    * ``all_hosts``: every canary host of the region, including this one.
+    * ``history``: this host's writes, against which its reads are checked.
+    * ``tables``: the DynamoDB tables to probe, shared with the process's other hosts.
+    * ``network``: applies the network faults that a drill injects.
+    * ``recorder``: counts each probe result.
+    * ``quarantine``: schedules repeats of the table probes that failed on this host.
+    * ``confirmation_sources``: receive the collectors' requests to repeat a probe that failed in another zone.
+    * ``confirmer``: decides which of those requests to act on.
+    * ``close_watch``: schedules frequent table probes for about a minute after a failure in any zone.
+    * ``rechecks``: schedules repeats of failed generic checks (HTTP, TCP and so on).
+    * ``transport``: the queue of unsent results and the connections to the collectors.
+    * ``reporter``: sends the counted results through ``transport``.
+    * ``selfcheck``: tests this host's own network and clock, to decide if its results can be trusted.
+    * ``metrics``: the Prometheus metrics, shared with the process's other hosts.
     """
 
     config: CanaryConfig

@@ -18,8 +18,9 @@ ItemKey = tuple[str, str]
 class ItemValue(msgspec.Struct, frozen=True, gc=False):
     """The contents of a test item, apart from its key.
 
-    No version below ``floor`` from the same ``boot`` can appear any more. If ``settled``, none from an earlier boot can
-    either. ``written_ms`` is the writer's UTC time.
+    ``boot`` is the id of the process run that wrote the item, and ``written_ms`` is the writer's UTC time. ``floor``
+    and ``settled`` tell a reader which delayed writes could still overwrite this one. Writes of the same run can do so
+    only if their version is at least ``floor``. Writes of earlier runs can do so only if ``settled`` is false.
     """
 
     version: int

@@ -66,7 +66,10 @@ class KeyDiscovery:
             self._contradicted.set()
 
     async def run(self) -> None:
-        """Discover the keys, and repeat after a contradiction or a timeout, which is shorter if keys are missing."""
+        """Discover the keys, and repeat that periodically or when a key turns up in another partition.
+
+        The period is shorter while some partitions have no key.
+        """
         while True:
             self._contradicted.clear()
             self._adopt(await self._discover())
@@ -76,7 +79,8 @@ class KeyDiscovery:
                 async with asyncio.timeout(INCOMPLETE_GAP_SECONDS if missing else SEARCH_GAP_SECONDS):
                     await self._contradicted.wait()
             except TimeoutError:
-                # A split that leaves our key under the old partition name causes no contradiction, so search for it.
+                # After a split, our key may stay in the half that keeps the old name. No response would then reveal the
+                # new partition, so search for it.
                 self._split = self._reports_partitions
                 logger.debug("%d partitions have a key; looking again", len(self.keys))
 

@@ -12,7 +12,7 @@ from canary.schedule.plan import PartitionKey
 
 LOOK_SECONDS = 3600.0
 OLD_SECONDS = 7 * 86_400.0
-"""An item unwritten for this long is no longer used by any older canary in another region or zone."""
+"""The age at which an item is deleted. By then no canary of an older version, in any region, is still using it."""
 
 
 async def remove_old_items(parts: HostComponents, store: ProbedTable) -> None:
@@ -31,10 +31,10 @@ async def _clean_partition_key(parts: HostComponents, store: ProbedTable, key: P
     if body is None:
         return True
     try:
-        items, covered = responses.parse_query(body, key.pk, prefix)
+        items, next_page_key = responses.parse_query(body, key.pk, prefix)
     except BadItem:
         return False  # not a canary's items
     old = [name for name, stored in items.items() if time() - stored.written_ms / 1000 > OLD_SECONDS]
     for name in old:
         await send_uncounted(parts, store, requests.delete(store.table.name, (key.pk, name)))
-    return bool(items or covered)
+    return bool(items or next_page_key)

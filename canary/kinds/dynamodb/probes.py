@@ -1,7 +1,8 @@
 """Build the DynamoDB request for each scheduled probe, together with the check of its response (pure).
 
-A cell (endpoint, operation and connection type) and its tick number determine the item. Reads are checked against the
-host's write history.
+A *cell* is one recurring probe: a combination of endpoint, operation and connection type. Each run of a cell has a tick
+number, which selects the partition key and the test item to use. A read is checked against the history of this canary
+host's writes (:mod:`canary.kinds.dynamodb.history`).
 """
 
 from collections.abc import Callable, Sequence
@@ -31,11 +32,11 @@ BATCH_KEYS = 4
 
 
 class PendingOperation(msgspec.Struct, frozen=True):
-    """A request in flight (``question``), with the callbacks that handle its result.
+    """A DynamoDB request, with the callbacks that handle its result.
 
-    ``check`` takes a successful response's body and arrival time. It returns what is wrong, or raises
-    :class:`~canary.kinds.dynamodb.items.BadItem`. ``ended`` is always called, with the success flag and the time.
-    ``one_partition`` means that the response's node and partition are those of ``key``.
+    ``check`` takes a successful response's body and arrival time. It returns what is wrong with the response, or raises
+    :class:`~canary.kinds.dynamodb.items.BadItem`. ``on_end`` is always called, with a success flag and the time.
+    ``one_partition`` means that the request touches only the partition of ``key``.
     """
 
     question: UnsignedRequest
@@ -99,10 +100,10 @@ class OperationBuilder:
         return known
 
     def _write(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
-        about = self._subject(cell, turn)
-        brief = about is ItemKind.BRIEF
+        kind = self._subject(cell, turn)
+        brief = kind is ItemKind.BRIEF
         deletes = brief and is_second_turn(turn.number, len(turn.keys))
-        return self.write_item((key.pk, self._prefix(cell) + about), key, turn, brief=brief, deletes=deletes)
+        return self.write_item((key.pk, self._prefix(cell) + kind), key, turn, brief=brief, deletes=deletes)
 
     def write_item(
         self, item: ItemKey, key: PartitionKey, turn: ProbeTurn, *, brief: bool = False, deletes: bool = False
@@ -118,9 +119,9 @@ class OperationBuilder:
         return PendingOperation(request, key, _check_json_object, ended, one_partition=True)
 
     def _read(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
-        about = self._subject(cell, turn)
-        other = peer(self._all_hosts, self._host, turn.number, len(turn.keys)) if about is ItemKind.PEER else None
-        name = ItemKind.BRIEF if about is ItemKind.BRIEF else ItemKind.MAIN
+        kind = self._subject(cell, turn)
+        other = peer(self._all_hosts, self._host, turn.number, len(turn.keys)) if kind is ItemKind.PEER else None
+        name = ItemKind.BRIEF if kind is ItemKind.BRIEF else ItemKind.MAIN
         strong = cell.operation is OperationClass.STRONG_READ
         return self.read_item((key.pk, self._prefix(cell, other) + name), key, turn, strong=strong, own=other is None)
 
@@ -145,9 +146,9 @@ class OperationBuilder:
         }
 
         def check(body: bytes, at: float) -> WrongResponse | None:
-            items, covered = responses.parse_query(body, key.pk, prefix)
+            items, last_key = responses.parse_query(body, key.pk, prefix)
             for sort_key, before in expected.items():
-                if covered is None or sort_key <= covered:
+                if last_key is None or sort_key <= last_key:
                     got = items.get(sort_key)
                     wrong = self._history.end_read((key.pk, sort_key), before, got, strong=True, at=at)
                     if wrong is not None:
@@ -174,12 +175,13 @@ class OperationBuilder:
         return PendingOperation(requests.batch_get(self._table, items), key, check, _ignore_end, one_partition=False)
 
     def _transaction(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
-        """Build a transactional write or read, alternately, of two items, in different partitions if possible."""
+        """Build a transaction that writes or reads two items, which lie in different partitions if possible."""
         first = turn.keys.index(key) if key in turn.keys else 0
         other = turn.keys[(first + 1) % len(turn.keys)]
         pair = f"{self._prefix(cell)}pair/{key.pk}+{other.pk}/"
         items = ((key.pk, pair + "a"), (other.pk, pair + "b"))
-        # Alternate by rounds, not ticks: each pair is written in one round over the keys and read in the next.
+        # Switch between writing and reading after each full pass over the keys, so that every two items that one pass
+        # writes are read by the next.
         reads = turn.number // len(turn.keys) % 2 == 1
         return self._transact_get(items, key, turn) if reads else self._transact_write(items, key, turn)
 
@@ -237,4 +239,4 @@ def check_content(operation: PendingOperation, body: bytes, at: float) -> WrongR
 
 
 KEYED = SINGLE_ITEM_OPERATIONS | {OperationClass.QUERY}
-"""Operations on a single partition. Only these are repeated by the quarantine after a failure."""
+"""Operations on a single partition. Only these get extra probes of the same key after a failure."""

@@ -1,8 +1,9 @@
-"""Decide if a store's rejection of the canary's key, clock or table is the store's fault or the canary's (pure).
+"""Decide who is at fault when DynamoDB rejects the canary's access key, clock or table name (pure).
 
-If the store accepted the same before and accepts it again shortly after, at any address, the store was at fault: for
-example, one router of six has a wrong clock. Otherwise the canary is misconfigured, and the attempt says nothing about
-the store. So a rejected attempt is held until later attempts decide.
+An error such as "signature expired" can mean that the canary is misconfigured, or that one server of several has a
+wrong clock. So the rejected attempt is held back for a few seconds. If the service accepted such requests before, and
+accepts one again within that time at any address, the rejection counts as a failure of the service. Otherwise the
+canary is misconfigured, and the attempt counts as neither good nor bad.
 """
 
 from typing import Generic, NamedTuple, TypeVar
@@ -37,7 +38,7 @@ class RejectionTracker(Generic[T]):
         """The key, table and operations that the store has accepted and has not persistently rejected since."""
 
     def hold(self, attempt: T, at: float, reason: str, target: str) -> bool:
-        """Hold an attempt that failed at ``at``. Return False if its reason makes it a plain store failure instead."""
+        """Hold an attempt that failed at ``at``. Return False, without holding it, if it should be recorded at once."""
         # Without a network nothing was rejected. A table that existed and then vanished is not a setup mistake.
         if (
             reason not in OWN_FAULTS
@@ -45,8 +46,8 @@ class RejectionTracker(Generic[T]):
             or (reason == "table_missing" and TABLE in self._accepted)
         ):
             return False
-        wanted = {"permission_missing": target, "table_missing": TABLE}.get(reason, KEY)
-        self._waiting.append(_HeldAttempt(at, reason, wanted, attempt))
+        rejected = {"permission_missing": target, "table_missing": TABLE}.get(reason, KEY)
+        self._waiting.append(_HeldAttempt(at, reason, rejected, attempt))
         return True
 
     def accepted(self, started_at: float, target: str) -> list[T]:
@@ -66,7 +67,8 @@ class RejectionTracker(Generic[T]):
         late = [held for held in self._waiting if held.at <= at - WAIT_SECONDS]
         self._waiting = [held for held in self._waiting if held.at > at - WAIT_SECONDS]
         for held in late:
-            # Without key or table nothing is accepted. One forbidden operation says nothing about the others.
+            # If the key or the table is rejected, forget everything that was accepted. If one operation is forbidden,
+            # forget only that operation.
             self._accepted = self._accepted - {held.wanted} if held.wanted not in (KEY, TABLE) else set()
         own_faults, self._own_faults = self._own_faults + late, []
         return [(held.reason, held.what) for held in own_faults]

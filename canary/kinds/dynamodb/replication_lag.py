@@ -16,7 +16,10 @@ PARTITION_KEY = "canary-heartbeat"
 
 
 async def exchange_heartbeats(parts: HostComponents, store: ProbedTable) -> None:
-    """Write and read heartbeats once per cadence, until cancelled. An untrusted host pauses: its clock may be wrong."""
+    """Write our heartbeat and read the other regions' every ``cadence_seconds``, until cancelled.
+
+    A host that has failed its self-check (``recused``) pauses, because its clock may be wrong.
+    """
     await store.keys.found.wait()
     table = store.table
     for turn in itertools.count(parts.host.rank):

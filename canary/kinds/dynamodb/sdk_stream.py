@@ -1,7 +1,8 @@
 """Make DynamoDB calls as a customer's SDK would, with retries, backoff and pooled connections (shell).
 
-Each zone has one such stream. Every attempt is counted like any other probe (``Level.ATTEMPT``). The complete call is
-counted separately (``Level.CALL``), to show how often a customer's program would have seen an error.
+Each zone has one such stream of calls. Every attempt is counted like any other probe (``Level.ATTEMPT``). The complete
+call is counted separately (``Level.CALL``), to show how often a customer's program would have seen an error. A *cell*
+is the combination of endpoint, operation and connection type under which a result is counted.
 """
 
 import asyncio
@@ -28,7 +29,7 @@ logger = logging.getLogger("canary")
 
 OPERATIONS = (OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ)
 MAX_CALLS = 64
-"""The limit of concurrent calls. A call that cannot start counts as unobserved."""
+"""The limit of concurrent calls. A call that cannot start counts as unobserved: neither good nor bad."""
 
 
 class SdkStream:
@@ -39,7 +40,9 @@ class SdkStream:
         config = parts.config.sdk
         self._policy = RetryPolicy(config.retry_mode, config.max_attempts)
         self._endpoints = parts.config.endpoints
-        self._stores = {endpoint.name: store for store in parts.stores for endpoint in store.table.endpoints}
+        self._stores = {
+            endpoint.name: probed_table for probed_table in parts.stores for endpoint in probed_table.table.endpoints
+        }
         self._random = random.Random(seed)
         self._turn = itertools.count(parts.host.rank)
         self._free_slots = MAX_CALLS
@@ -49,8 +52,8 @@ class SdkStream:
         cadence = self._parts.config.sdk.cadence_seconds
         if not self._stores or not cadence:
             return
-        for store in self._parts.stores:
-            await store.keys.planned.wait()
+        for probed_table in self._parts.stores:
+            await probed_table.keys.planned.wait()
         # Offset by a prime fraction of the cadence, so that calls do not coincide with scheduled probes.
         next_at = monotonic() + cadence * ((self._parts.host.rank * 0.37 + 0.13) % 1)
         async with asyncio.TaskGroup() as group:
@@ -82,9 +85,9 @@ class SdkStream:
             self._free_slots += 1
 
     async def _run_attempts(self, cell: Cell, number: int, intended: float) -> None:
-        store = self._stores[cell.endpoint]
-        operation = self._build_operation(cell, number, store)
-        attempts, cost, unsure, began = 0, 0, False, intended
+        probed_table = self._stores[cell.endpoint]
+        operation = self._build_operation(cell, number, probed_table)
+        attempts, cost, had_failure, began = 0, 0, False, intended
         call_id = new_call_id()
         while True:
             attempts += 1
@@ -96,7 +99,7 @@ class SdkStream:
             if verdict is SUCCESS:
                 self._policy.succeeded(cost)
                 break
-            unsure = True
+            had_failure = True
             retry = self._policy.pause(
                 attempts, FailedAttempt(verdict.outcome, verdict.reason, trace.status), self._random.random()
             )
@@ -106,24 +109,24 @@ class SdkStream:
             await asyncio.sleep(pause)
             began = monotonic()
         # A failed attempt may still take effect, even after the successful one, so the write then stays pending.
-        operation.ended(verdict is SUCCESS and not unsure, trace.ended)
+        operation.ended(verdict is SUCCESS and not had_failure, trace.ended)
         self._record(cell, operation, trace, verdict, began=intended, level=Level.CALL)
 
     def _build_operation(self, cell: Cell, number: int, store: ProbedTable) -> PendingOperation:
         """Build the cell's operation on the stream's own item in the next partition."""
-        parts, turn, keys = self._parts, number // len(OPERATIONS), store.keys.keys
+        components, turn, keys = self._parts, number // len(OPERATIONS), store.keys.keys
         key = keys[turn // len(self._endpoints) % len(keys)]
-        builder = OperationBuilder(store.table, parts.host, parts.everyone, parts.history)
-        item = (key.pk, f"{store.table.region}/{parts.host.name}/{cell.endpoint}/sdk")
-        at = ProbeTurn(number, keys, monotonic(), int(parts.clock.wall() * 1000))
+        builder = OperationBuilder(store.table, components.host, components.everyone, components.history)
+        item = (key.pk, f"{store.table.region}/{components.host.name}/{cell.endpoint}/sdk")
+        probe_turn = ProbeTurn(number, keys, monotonic(), int(components.clock.wall() * 1000))
         if cell.operation is OperationClass.WRITE:
-            return builder.write_item(item, key, at)
-        return builder.read_item(item, key, at, strong=cell.operation is OperationClass.STRONG_READ)
+            return builder.write_item(item, key, probe_turn)
+        return builder.read_item(item, key, probe_turn, strong=cell.operation is OperationClass.STRONG_READ)
 
     def _request(
         self, cell: Cell, operation: PendingOperation, number: int, attempt: int, *, began: float, call_id: str
     ) -> AttemptRequest:
-        parts, signer = self._parts, self._stores[cell.endpoint].signer
+        components, signer = self._parts, self._stores[cell.endpoint].signer
         endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
         max_attempts = self._policy.max_attempts
         return AttemptRequest(
@@ -134,12 +137,12 @@ class SdkStream:
                 operation.question,
                 host,
                 signer,
-                parts.clock.wall(),
+                components.clock.wall(),
                 call_id=call_id,
                 attempt=attempt,
                 attempts=max_attempts,
             ),
-            began + parts.config.deadline_seconds,
+            began + components.config.deadline_seconds,
             call_id,
         )
 

@@ -18,7 +18,11 @@ from fivenines_core.io.secret_file import read_token
 
 @dataclass(frozen=True, slots=True)
 class ProbedTable:
-    """A probed table and its shared state. ``credentials`` keeps the signer's key current; None without a source."""
+    """A DynamoDB table and the state that all of its probes share.
+
+    ``credentials`` renews the signer's access key, and is None if the key never changes. ``keys`` finds the partition
+    keys to probe. ``freshness`` tracks the replication lag of a global table.
+    """
 
     table: Table
     signer: Signer

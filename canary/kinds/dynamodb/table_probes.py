@@ -1,5 +1,9 @@
 """Prepare, start, evaluate and record one canary host's probes of one DynamoDB table (shell).
 
+Most probes come from the regular schedule, as ticks. Two kinds of extra probe follow a failure
+(:mod:`canary.schedule.extra_probes`). The *quarantine* repeats a probe that failed on this host, with the same
+partition key. A *confirmation* repeats a probe that a collector has reported as failed.
+
 Responses are evaluated and recorded in batches, ``EVALUATE_DELAY_SECONDS`` after the first one arrives, to keep the CPU
 caches warm (see :mod:`canary.open_loop`). Their recorded times are still those of their arrival.
 """
@@ -34,10 +38,10 @@ EVALUATE_DELAY_SECONDS = 0.02
 
 
 class TableProbe(msgspec.Struct):
-    """One probe of a table. ``asked`` is its operation, and ``at`` its intended start in UTC.
+    """One probe of a table. ``at`` is its intended start in UTC, and ``started`` its actual monotonic start time.
 
-    ``place`` is set for a quarantine's extra probe, and ``extra`` for a confirmation of a reported failure. ``pooled``
-    is the prepared attempt, if there is one. ``started`` is the monotonic start time.
+    ``quarantined`` or ``confirmation`` is set if it is an extra probe of that kind. ``pooled`` is the prepared attempt
+    on an open connection, if there is one.
     """
 
     tick: Tick
@@ -53,8 +57,8 @@ class TableProbe(msgspec.Struct):
 class TableProber:
     """Runs one host's probes of one table.
 
-    ``spawn`` starts a task for an attempt with several steps. ``on_failure`` is called when a probe fails in a way that
-    may put its cell and key in quarantine.
+    ``spawn`` starts a task for an attempt with several steps. ``on_failure`` is called after a failure that the
+    quarantine may have to repeat.
     """
 
     def __init__(
@@ -83,7 +87,7 @@ class TableProber:
         self, tick: Tick, quarantined: QuarantineTarget | None = None, extra: Confirmation | None = None
     ) -> TableProbe | None:
         """Build the probe for a tick, signed already if its address is known. Return None if it cannot be sent."""
-        keys, wanted = self.keys, extra or quarantined
+        keys, repeated = self.keys, extra or quarantined
         if not keys:
             return None
         if not self._store.signer.has_key:
@@ -91,7 +95,7 @@ class TableProber:
             return None
         try:
             at = self._parts.clock.wall(tick.intended)
-            turn = ProbeTurn(tick.number, keys, tick.intended, int(at * 1000), wanted.key if wanted else None)
+            turn = ProbeTurn(tick.number, keys, tick.intended, int(at * 1000), repeated.key if repeated else None)
             operation = self._operations.build(tick.cell, turn)
             request = self._request(tick, operation, len(keys), at, extra)
             probe = TableProbe(tick, operation, request, at, quarantined, extra)
@@ -104,13 +108,13 @@ class TableProber:
     def _request(
         self, tick: Tick, operation: PendingOperation, keys: int, at: float, extra: Confirmation | None
     ) -> AttemptRequest:
-        parts, signer, cell, call_id = self._parts, self._store.signer, tick.cell, new_call_id()
+        components, signer, cell, call_id = self._parts, self._store.signer, tick.cell, new_call_id()
         return AttemptRequest(
             self._endpoints[cell.endpoint],
             cell.connection,
-            address_index(tick.number, cell.index, parts.host.rank, keys),
+            address_index(tick.number, cell.index, components.host.rank, keys),
             lambda host: requests.request(operation.question, host, signer, at, call_id=call_id),
-            tick.intended + parts.config.deadline_seconds,
+            tick.intended + components.config.deadline_seconds,
             call_id,
             extra.address if extra else None,
         )
@@ -186,7 +190,7 @@ class TableProber:
             self._store.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
         if (
             probe.extra is not None and trusted and verdict.outcome.is_bad
-        ):  # scheduled probes' failures return as confirmation requests
+        ):  # a scheduled probe's failure starts the watch later, when the collector reports it back
             self._parts.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.extra is None and probe.tick.cell.operation in KEYED:
             self._update_quarantine(probe, verdict, trusted=trusted)
@@ -226,7 +230,10 @@ class TableProber:
     def _record_unobserved(
         self, reason: str, tick: Tick, quarantined: QuarantineTarget | None, extra: Confirmation | None
     ) -> None:
-        """Count the probe as unobserved unless it was a confirmation, and release its quarantine entry."""
+        """Count the probe as unobserved (neither good nor bad), unless it was a confirmation.
+
+        If the quarantine requested the probe, let it schedule another.
+        """
         if extra is None:
             self._parts.recorder.unobserved(tick.cell, tick.intended, reason)
         if quarantined is not None:

@@ -16,10 +16,10 @@ async def send_uncounted(
 ) -> bytes | None:
     """Send a request and return its response body, or None on failure. ``turn`` rotates endpoints and addresses."""
     build = lambda host: requests.request(request, host, store.signer, parts.clock.wall(), call_id=new_call_id())  # noqa: E731
-    until = monotonic() + parts.config.deadline_seconds
-    address, endpoint = divmod(turn, len(store.table.endpoints))
+    deadline = monotonic() + parts.config.deadline_seconds
+    address_index, endpoint_index = divmod(turn, len(store.table.endpoints))
     trace = await parts.asker.attempt(
-        AttemptRequest(store.table.endpoints[endpoint], Connection.POOLED, address, build, until)
+        AttemptRequest(store.table.endpoints[endpoint_index], Connection.POOLED, address_index, build, deadline)
     )
     is_good = trace.verdict is None and classify_response(trace.status or 0, trace.headers, trace.body) is SUCCESS
     return trace.body if is_good else None
