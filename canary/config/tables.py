@@ -78,5 +78,5 @@ def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings
     )
     if endpoint.profile is not None or (aws_match and secret is None):
         return KeySettings("", None, region, as_sdks_do=True, profile=endpoint.profile)
-    is_named = bool(endpoint.access_key_id or secret) or "access_key_id" in config.model_fields_set
-    return KeySettings(endpoint.access_key_id or config.access_key_id, secret, region, is_named=is_named)
+    is_explicit = bool(endpoint.access_key_id or secret) or "access_key_id" in config.model_fields_set
+    return KeySettings(endpoint.access_key_id or config.access_key_id, secret, region, is_named=is_explicit)
