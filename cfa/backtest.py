@@ -1,8 +1,9 @@
-"""Replay a recorded feed under another alerting policy to find its pages, delays, misses and false pages (pure).
+"""Replay recorded probe results under another alerting policy to find its pages, delays and misses (pure).
 
-A :class:`Backtest` runs the real evaluator (:class:`cfa.engine.evaluator.Evaluator`) over recorded feed entries, using
-their timestamps as its clock. The recorded incidents are the best available ground truth, so the trial's pages are
-compared with them. The result of the current policy on the same entries is shown alongside.
+A :class:`Backtest` runs the real evaluator (:class:`cfa.engine.evaluator.Evaluator`) over recorded entries of the
+collector's feed, using their timestamps as its clock. The recorded incidents are the best available ground truth, so
+the pages that the policy would have sent are compared with them. The caller also replays the current policy, to show
+both results side by side.
 """
 
 from collections.abc import Iterable, Sequence
@@ -26,7 +27,11 @@ Verdict = Literal["paged", "missed", "no_page_needed"]
 
 
 class BacktestPage(msgspec.Struct, frozen=True, kw_only=True):
-    """A page that would have been sent ``at``; ``ended_at`` is None when the incident was open at the end."""
+    """A page that would have been sent at time ``at``.
+
+    ``side`` says who saw the failure: ``client``, ``server`` or ``both``. ``ended_at`` is None if the incident was
+    still open when the replay ended.
+    """
 
     incident: str
     at: float
@@ -92,7 +97,7 @@ class Backtest:
         self._record_events(self._evaluator.step(entry))
 
     def _tick_until(self, until: float) -> None:
-        """Tick through a gap in the feed, but only until the evaluator goes blind: nothing changes after that."""
+        """Advance the clock through a gap in the feed. Stop once the data counts as stale: nothing changes then."""
         at = self._at + TICK_SECONDS
         last = min(until, self._at + BLIND_SECONDS + 2 * TICK_SECONDS)
         while at < last:

@@ -58,7 +58,8 @@ logger = logging.getLogger("cfa")
 async def open_feed(config: CfaConfig, store: StateStore, stack: AsyncExitStack) -> Feed:
     """Open the feed of one collector, or the merged feed of several.
 
-    A database that already holds a merge order keeps using a merged feed, even with a single collector.
+    If the database was written from a merged feed, its cursors refer to the merged order. It then keeps using a merged
+    feed, even if only one collector is left.
     """
     tls = _collector_tls(config, config.feed_urls)
     clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in config.feed_urls}
@@ -79,10 +80,9 @@ def _collector_tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | N
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """The alarm engine's dependencies that a simulation replaces.
+    """The alarm engine's replaceable dependencies: the evaluator class, its network connections and its clocks.
 
-    These are the evaluator class (``judgement``), the connections to collectors, destinations and hooks, and the
-    clocks.
+    Simulations and tests pass their own.
     """
 
     judgement: type[Evaluator] = Evaluator
@@ -95,7 +95,7 @@ class Ports:
 
 @dataclass(frozen=True, slots=True)
 class AlarmEngine:
-    """The wired components of the alarm engine. ``works`` holds the background tasks by name."""
+    """The wired components of the alarm engine. ``jobs`` holds the functions to run as background tasks, by name."""
 
     engine: Engine
     api: Api
@@ -144,11 +144,11 @@ async def _run_active(
 async def build(
     config: CfaConfig, store: StateStore, ports: Ports, pair: PairMember | None = None
 ) -> AsyncIterator[AlarmEngine]:
-    """Build the alarm engine from stored state. ``pair`` is its role in an active/standby pair, and outlives it."""
+    """Build the alarm engine from stored state. ``pair`` is given if the engine is part of an active/standby pair."""
     async with AsyncExitStack() as stack:
         feed = await ports.collectors(config, store, stack)
-        targets = ports.destinations(config)
-        for destination in targets:
+        clients = ports.destinations(config)
+        for destination in clients:
             stack.push_async_callback(destination.close)
         routes = Routes.from_config(config.destinations, config.routes)
         clocks = {"clock": ports.clock, "monotonic": ports.monotonic}
@@ -156,10 +156,10 @@ async def build(
         background = BackgroundTasks(ports.clock)
         permit = pair.lease_seconds_left if pair is not None else lambda: math.inf
         outbox = Outbox(
-            store, targets, paces=build_pacers(config), clock=ports.clock, permit=permit, supervise=background.supervise
+            store, clients, paces=build_pacers(config), clock=ports.clock, permit=permit, supervise=background.supervise
         )
         engine.on_notifications(outbox.wake)
-        dispatch = DeliveryMonitor(config, store, outbox, clock=ports.clock)
+        monitor = DeliveryMonitor(config, store, outbox, clock=ports.clock)
         heartbeat_config, labels = config.heartbeat, {"region": config.region}
         heartbeat = (
             None if heartbeat_config is None else HeartbeatSender(heartbeat_config, lambda: engine.is_fed, labels)
@@ -170,7 +170,7 @@ async def build(
         registry.register(PROCESS)
         for collector in (
             metrics,
-            DeliveryMetrics(outbox, dispatch, heartbeat, alone=pair is None),
+            DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None),
             background,
             drills,
         ):
@@ -178,7 +178,7 @@ async def build(
 
         def internal_status() -> dict[str, Any]:
             liveness = {"heartbeat": heartbeat and heartbeat.view(), "pair": pair and pair.view()}
-            delivery = {**dispatch.view, **liveness, "fire_drill": drills.view()}
+            delivery = {**monitor.view, **liveness, "fire_drill": drills.view()}
             return {"delivery": delivery, "tasks": background.view()}
 
         api = Api(engine, store, metrics, registry, internal_status=internal_status)
@@ -194,14 +194,14 @@ async def build(
             pair.add_routes(app.router)
             registry.register(pair)
             pair.is_healthy = engine.can_save
-        works: dict[str, Work] = {"outbox": outbox.run, "dispatch": dispatch.run, "mitigator": mitigator.run}
-        works |= {"tickets": partial(background.report_failures, internal_committer), "fire-drills": drills.run}
-        works["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
-        works |= await _wire_counters(config, store, stack, engine, (app.router, registry, outbox.wake))
+        jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run, "mitigator": mitigator.run}
+        jobs |= {"tickets": partial(background.report_failures, internal_committer), "fire-drills": drills.run}
+        jobs["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
+        jobs |= await _wire_counters(config, store, stack, engine, (app.router, registry, outbox.wake))
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)
-            works["heartbeat"] = heartbeat.run
-        yield AlarmEngine(engine, api, app, mitigator, background, works)
+            jobs["heartbeat"] = heartbeat.run
+        yield AlarmEngine(engine, api, app, mitigator, background, jobs)
 
 
 async def _wire_counters(
@@ -211,7 +211,7 @@ async def _wire_counters(
     engine: Engine,
     wiring: tuple[web.UrlDispatcher, CollectorRegistry, Callable[[], None]],
 ) -> dict[str, Work]:
-    """Start the separate pipeline for bulk counters if one is configured, and return its background task.
+    """Start the separate pipeline for per-table request counters, if configured, and return its background task.
 
     The API's queries about tables go to that pipeline if it exists, and otherwise to the main evaluator.
     """

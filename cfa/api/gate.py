@@ -22,7 +22,7 @@ PARAMETERS = [field.name for field in fields(GateQuery)]
 
 
 class GateApi:
-    """Handler of the deployment gate. ``store`` is the service name under which the store's tables are grouped."""
+    """Handler of the deployment gate. ``store`` is the name of the catch-all service for the database's tables."""
 
     def __init__(self, engine: Engine, store: str) -> None:
         self._engine, self._store = engine, store
@@ -49,7 +49,7 @@ class GateApi:
             None if gate_query.service == self._store else gate_query.service,
             max(self._engine.now(), evaluator.at),
         )
-        situation = GateInputs(
+        inputs = GateInputs(
             at=at,
             sources=evaluator.versions.counts(service, at),
             allowed=evaluator.intake.objective.allowed(service),
@@ -57,10 +57,10 @@ class GateApi:
             stale_seconds=max(STALE_SECONDS, 3 * config.services.get(gate_query.service, 0)),
             blind=self._blind_reason(service, gate_query.version, at),
         )
-        return asdict(decide(gate_query, situation))
+        return asdict(decide(gate_query, inputs))
 
     def _resolve_service(self, name: str) -> str:
-        """Validate a service name. An empty one means the only service, or else the store.
+        """Validate a service name. An empty name selects the only service, or the catch-all one if there are several.
 
         Any name is accepted while the engine knows no service yet.
         """
@@ -75,6 +75,7 @@ class GateApi:
         raise web.HTTPBadRequest(text=f"there are several services; name one with --service, such as {suggestions}")
 
     def _blind_reason(self, service: str | None, version: str, at: float) -> str | None:
+        """Return the reason why monitoring cannot currently vouch for this service and version, or None."""
         evaluator = self._engine.evaluator
         if not self._engine.is_fed:
             return "monitoring is blind: the alarm engine gets nothing from the collector"

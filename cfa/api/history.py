@@ -34,7 +34,11 @@ _DECODE = msgspec.json.Decoder(list[Point]).decode
 
 @dataclass(slots=True)
 class _CachedGraphs:
-    """Cached graphs of one time range by service, and the error of each ledger that could not be read."""
+    """The cached graphs of one time range, by service.
+
+    ``starts`` holds the start times of the graph's steps, and ``at`` the monotonic time of the first load. ``missing``
+    maps the URL of each collector that could not be read to its error.
+    """
 
     starts: range
     at: float | None = None
@@ -53,26 +57,30 @@ class HistoryApi:
 
     async def get(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/history?service=NAME&service=…&range=1d``."""
-        span, names = parse_choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
+        range_name, names = parse_choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
         if not 1 <= len(names) <= MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name 1 to {MAX_SERVICES} services: ?service=shop&service=search")
         if self._slots.locked():
             raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
-        async with self._slots, self._locks[span]:
-            starts, cached = step_starts(span, self._engine.now()), self._cache.get(span)
+        async with self._slots, self._locks[range_name]:
+            starts, cached = step_starts(range_name, self._engine.now()), self._cache.get(range_name)
             if cached is None or cached.starts != starts or time.monotonic() - (cached.at or 0.0) > CACHE_SECONDS:
-                cached = self._cache[span] = _CachedGraphs(starts)
+                cached = self._cache[range_name] = _CachedGraphs(starts)
             if new := set(names) - cached.graphs.keys():
-                await self._load_graphs(cached, new, ("tables",) if span == "90d" else ("tables", "latency"))
+                await self._load_graphs(cached, new, ("tables",) if range_name == "90d" else ("tables", "latency"))
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
-        head = {"at": self._engine.now(), "range": span, "start": starts.start, "step": starts.step}
+        common_fields = {"at": self._engine.now(), "range": range_name, "start": starts.start, "step": starts.step}
         missing = [without_secrets(url) for url in cached.missing]
         return json_response(
-            head | {"ledgers_missing": missing, "services": {name: cached.graphs[name] for name in names}}
+            common_fields | {"ledgers_missing": missing, "services": {name: cached.graphs[name] for name in names}}
         )
 
     async def _load_graphs(self, cached: _CachedGraphs, names: set[str], kinds: Collection[str]) -> None:
+        """Read the named services' counts from all collectors, and add their graphs to ``cached``.
+
+        ``kinds`` selects the data: ``tables`` for good and bad counts, ``latency`` for latency histograms.
+        """
         catalogue, starts = self._services.catalogue, cached.starts
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
         urls = [url for url in self._engine.config.ledger_urls if url not in cached.missing]
@@ -93,6 +101,7 @@ class HistoryApi:
     async def _read_ledger(
         self, url: str, cached: _CachedGraphs, names: Collection[str], kinds: Collection[str]
     ) -> dict[str, list[Point]]:
+        """Return one collector's data points by kind. If it is unavailable, record that in ``cached.missing``."""
         client, starts = CollectorClient(url, self._engine.config.collector_token_file, self._tls), cached.starts
         query: dict[str, Any] = {"service": list(names), "start": starts.start, "end": starts.stop, "step": starts.step}
         try:

@@ -1,7 +1,8 @@
 """Build the alarm engine's Prometheus ``/metrics`` from its current state at each scrape (shell).
 
-Names and labels are listed in ``docs/reference/metrics.md``. The matrix holds the recent probe results of every cell: a
-combination of zone, endpoint, operation and connection.
+Names and labels are listed in ``docs/reference/metrics.md``. Availability is exported per scope, such as a zone or a
+service. The ``cfa_matrix_*`` metrics show the last minute's probe results per cell, which is one combination of zone,
+endpoint, operation and connection type.
 """
 
 import asyncio
@@ -29,7 +30,11 @@ _CELL_LABELS = ("zone", "endpoint", "operation", "connection")
 
 
 class CfaMetrics(Collector):
-    """Prometheus collector of the engine's metrics. Set ``status`` and the counts before each collection."""
+    """Prometheus collector of the engine's metrics.
+
+    The API sets four attributes before each scrape: ``status`` (the evaluator's status), ``pending`` (undelivered
+    notifications by destination), ``pages`` (notifications by kind) and ``refused`` (rejected API requests by reason).
+    """
 
     def __init__(self, engine: Engine, outbox: Outbox) -> None:
         self._engine = engine
@@ -43,8 +48,8 @@ class CfaMetrics(Collector):
         """Yield the metrics for availability, incidents, deliveries and the feed."""
         rows, engine = self.status["availability"], self._engine
         yield from _window_metrics([*rows, *as_tables(rows)])
-        recused = {(host["host"], host["zone"]): 1 for host in self.status["recused"]}
-        yield gauge("cfa_recused", "1 for a witness that is not believed", recused, "host", "zone")
+        untrusted = {(host["host"], host["zone"]): 1 for host in self.status["recused"]}
+        yield gauge("cfa_recused", "1 for a canary host whose results are not trusted", untrusted, "host", "zone")
         yield gauge("cfa_objective_ratio", "The default objective", self.status["objective"])
         severities = Counter(page=0, ticket=0, watch=0)
         severities.update(
@@ -53,35 +58,35 @@ class CfaMetrics(Collector):
             if incident.state == "open"
         )
         yield gauge("cfa_incidents_open", "Open incidents", severities, "severity")
-        yield counter("cfa_pages", "Notices of pages by kind", self.pages, "event")
-        yield gauge("cfa_outbox_pending", "Notices not yet taken", self.pending, "destination")
+        yield counter("cfa_pages", "Notifications by kind", self.pages, "event")
+        yield gauge("cfa_outbox_pending", "Notifications not yet delivered", self.pending, "destination")
         yield counter("cfa_deliveries", "Delivery attempts", self._outbox.outcomes, "destination", "outcome")
         yield counter("cfa_refused", "API requests refused by reason", self.refused, "reason")
         yield from self._feed_metrics()
 
     def _feed_metrics(self) -> Iterator[Metric]:
         engine = self._engine
-        yield gauge("cfa_feed_lag_seconds", "Seconds since the last entry was judged", engine.seconds_since_fed)
+        yield gauge("cfa_feed_lag_seconds", "Seconds since the last feed entry", engine.seconds_since_fed)
         feeds = {without_secrets(feed.url): feed.ok for feed in engine.feeds}
-        yield gauge("cfa_feed_of_collector_up", "1 while this collector feeds us", feeds, "collector")
-        yield gauge("cfa_feed_up", "1 while the collector feeds us", float(engine.feed_error is None))
-        yield gauge("cfa_feed_cursor", "The last judged entry", engine.cursor)
-        yield counter("cfa_feed_gaps", "Times that entries were lost to us", engine.gaps)
-        yield counter("cfa_feed_entries", "Entries judged", engine.entries)
-        yield counter("cfa_step_seconds", "Time spent judging entries", engine.step_seconds)
-        yield gauge("cfa_cells_answered", "Cells of the matrix that have answered once", len(engine.responding_cells))
-        yield gauge("cfa_cells_expected", "Cells that must answer before /ready", engine.config.matrix_cells)
+        yield gauge("cfa_feed_of_collector_up", "1 while this collector's feed is readable", feeds, "collector")
+        yield gauge("cfa_feed_up", "1 while the feed can be read and evaluated", float(engine.feed_error is None))
+        yield gauge("cfa_feed_cursor", "Position of the last evaluated feed entry", engine.cursor)
+        yield counter("cfa_feed_gaps", "Times that feed entries were missed", engine.gaps)
+        yield counter("cfa_feed_entries", "Feed entries evaluated", engine.entries)
+        yield counter("cfa_step_seconds", "Time spent evaluating feed entries", engine.step_seconds)
+        yield gauge("cfa_cells_answered", "Probe matrix cells that have responded", len(engine.responding_cells))
+        yield gauge("cfa_cells_expected", "Cells that must respond before /ready", engine.config.matrix_cells)
         false_pages = engine.config.false_pages_per_year
-        yield gauge("cfa_false_pages_per_year", "The promise that the threshold comes from", false_pages)
+        yield gauge("cfa_false_pages_per_year", "Configured tolerance for false pages per year", false_pages)
 
 
 def _window_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     families = {
         "good": GaugeMetricFamily("cfa_window_good", "Good attempts within the rolling window", labels=_WINDOW_LABELS),
         "bad": GaugeMetricFamily("cfa_window_bad", "Bad attempts within the rolling window", labels=_WINDOW_LABELS),
-        "availability": GaugeMetricFamily("cfa_availability_ratio", "good / valid; absent when nothing was seen", labels=_WINDOW_LABELS),
-        "burn_rate": GaugeMetricFamily("cfa_burn_rate", "Budget burned per budget earned", labels=_WINDOW_LABELS),
-        "budget_remaining": GaugeMetricFamily("cfa_error_budget_remaining_ratio", "Part of the error budget left", labels=_WINDOW_LABELS),
+        "availability": GaugeMetricFamily("cfa_availability_ratio", "good / (good + bad); absent without attempts", labels=_WINDOW_LABELS),
+        "burn_rate": GaugeMetricFamily("cfa_burn_rate", "Failure ratio divided by the allowed ratio", labels=_WINDOW_LABELS),
+        "budget_remaining": GaugeMetricFamily("cfa_error_budget_remaining_ratio", "Fraction of the error budget left", labels=_WINDOW_LABELS),
     }  # fmt: skip
     seen: dict[str, set[str]] = {}
     for row in rows:
@@ -129,7 +134,7 @@ def _matrix_families(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     attempts = {(*cell, result): row[result] for cell, row in cells.items() for result in results}
     yield gauge("cfa_matrix_attempts", "Attempts of the last 60 seconds by result", attempts, *_CELL_LABELS, "result")
     ratios = {cell: row["availability"] for cell, row in cells.items()}
-    yield gauge("cfa_matrix_availability_ratio", "good / valid of the last 60 seconds", ratios, *_CELL_LABELS)
+    yield gauge("cfa_matrix_availability_ratio", "good / (good + bad) in the last 60 seconds", ratios, *_CELL_LABELS)
     ms = {(*cell, q / 100): row[f"latency_ms_p{q}"] for cell, row in cells.items() for q in (50, 99)}
     seconds = {key: value and value / 1000 for key, value in ms.items()}
     yield quantiles("cfa_matrix_latency_seconds", "Latency of the last 60 seconds", seconds, *_CELL_LABELS, "quantile")

@@ -29,7 +29,7 @@ class ReportsApi:
         router.add_get("/v1/reports/{period}/{file}", self._get_file)
 
     async def _compute_report(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of the ledger."""
+        """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of stored counts."""
         try:
             period = Period.parse(request.query.get("week", ""), self._config.report_zone)
         except ValueError as error:

@@ -38,7 +38,7 @@ STATUS_CACHE_SECONDS = 0.25
 
 
 def build_access(config: CfaConfig) -> AccessPolicy:
-    """Build the API's access rules from its token files. ``/v1/changes`` checks the pair's token itself."""
+    """Build the API's access rules from its token files. The replication route ``/v1/changes`` checks its own token."""
     operator = Token("cfa.operator_token_file", config.operator_token_file)
     return AccessPolicy(operator, Token("cfa.read_token_file", config.read_token_file), ("/ready", "/v1/changes"))
 
@@ -86,7 +86,7 @@ class Api:
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Check access, then read the body first, so that a slow sender uses up no request slot or rate limit."""
+        """Check access and read the request body. This runs before ``_limit``, so a slow sender occupies no slot."""
         try:
             self._access.check(request)
             if request.method not in READ_METHODS and request.match_info.http_exception is None:
@@ -98,6 +98,7 @@ class Api:
 
     @web.middleware
     async def _limit(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """Limit the number of concurrent requests, and turn errors into JSON responses."""
         if self._in_flight >= MAX_CONCURRENT_REQUESTS:
             self.refused["busy"] += 1
             return _error_response(503, "busy: try again in a second")
@@ -187,7 +188,7 @@ class Api:
         return json_response((await self._with_recipients([incident.to_json()]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
-        """Add to each incident the field ``told``: its destinations other than the log, which may be none."""
+        """Add the field ``told`` to each incident: the destinations notified of it, not counting the log."""
         recipients = await self._store.run(self._store.recipients, [incident["id"] for incident in incidents])
         return [{**incident, "told": recipients[incident["id"]]} for incident in incidents]
 

@@ -40,7 +40,7 @@ class ServicesApi:
         router.add_get("/v1/services/{name}", self._get_service)
 
     def board(self) -> ServiceBoard:
-        """Return the board that all viewers share, rebuilding it when it is stale or an operator has acted."""
+        """Return the cached state of all services, rebuilding it when it is stale or an operator has acted."""
         evaluator, cached = self._engine.evaluator, self._cached
         if (
             cached is None

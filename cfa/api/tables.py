@@ -14,9 +14,10 @@ MAX_LIMIT = 1000
 
 
 class TablesApi:
-    """Handlers that query the counters of all tables.
+    """Handlers that query the request counters of all database tables.
 
-    If a ``lock`` is given (its owner holds it during each tick), queries take it and run in a thread.
+    If a separate pipeline updates the counters, it passes the ``lock`` that it holds during updates. Queries then take
+    that lock and run in a thread.
     """
 
     def __init__(self, counter_set: Callable[[], CounterSet], lock: asyncio.Lock | None = None) -> None:
@@ -41,12 +42,10 @@ class TablesApi:
         name = request.match_info["name"]
 
         def view(counters: CounterSet) -> dict[str, object]:
-            subjects = [
-                s for vantage in VANTAGES if (s := counters.table_index.find_subject(vantage, name)) is not None
-            ]
-            if not subjects:
+            rows = [s for vantage in VANTAGES if (s := counters.table_index.find_subject(vantage, name)) is not None]
+            if not rows:
                 raise web.HTTPNotFound(text=f"no counters of a table {name}")
-            return {"at": counters.at, "views": [table_view(counters, subject) for subject in subjects]}
+            return {"at": counters.at, "views": [table_view(counters, row) for row in rows]}
 
         return await self._respond(view)
 

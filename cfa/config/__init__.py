@@ -1,4 +1,8 @@
-"""Settings of the alarm engine: pydantic models for the ``cfa`` section of ``fivenines.yaml``."""
+"""Settings of the alarm engine: pydantic models for the ``cfa`` section of ``fivenines.yaml``.
+
+The engine reads results from one or more collectors. A collector's feed is its live stream of results, which the engine
+evaluates. Its ledger is its database of counts, from which reports are computed.
+"""
 
 from functools import cached_property
 from pathlib import Path
@@ -184,7 +188,11 @@ class CfaConfig(Frozen):
 
     @property
     def false_pages_each(self) -> float:
-        """The yearly false-page budget of each detector: canaries, counters, bulk counters and slow responses."""
+        """The false pages per year allowed to each detector: the total, divided equally among those in use.
+
+        The detectors for canary probes and for request counters always run. Those for ``counters_feed`` and for slow
+        responses run if they are configured.
+        """
         return self.false_pages_per_year / (2 + (self.counters_feed is not None) + bool(self.objectives.slow))
 
     @cached_property

@@ -259,7 +259,7 @@ class Pair(Frozen):
 
 
 def destinations_by_name(destinations: Iterable[Destination]) -> dict[str, Destination]:
-    """Return the destinations by name, the log first. A second unnamed one of a kind is called like ``webhook-2``.
+    """Return the destinations by name, the log first. Unnamed ones are called ``webhook``, ``webhook-2`` and so on.
 
     Raises ``ValueError`` when two have the same name.
     """

@@ -136,7 +136,7 @@ def _resolve_indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | No
 
 
 def _latency_limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float | None:
-    """Return the latency limit in milliseconds, or None. Rejects what could be mistaken for availability."""
+    """Return the SLO's latency limit in milliseconds, or None for an availability SLO. Raises if it is ambiguous."""
     threshold = indicator and indicator.get("thresholdMetric")
     op, value = objective.get("op"), objective.get("value")
     if threshold:

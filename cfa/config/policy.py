@@ -1,10 +1,17 @@
 """The fixed thresholds and time limits by which the alarm engine opens, pages, merges and closes incidents (pure).
 
-p0 is the failure ratio that the objective allows. The scan is the search for the narrowest scope (a zone, a router, a
-table, ...) that explains the failures. An observer is a source of results, such as a canary host.
+An incident pages when three things hold. The failures are too many to be chance (evidence). They can be located in a
+scope, such as a zone, a router or a table; the search for the narrowest such scope is called the scan. And they are
+severe and long enough to matter (impact). For example, a zone pages once half of its probes have kept failing for two
+seconds.
 
-Sources: [alarms] = mixture detector, burst-robust null, gates and hysteresis, measured by simulation; [scan] =
-Bernoulli scan with a description-length penalty; [lease] = the store's leader fail-over takes 3–5 s.
+p0 is the failure ratio that the objective allows: 0.0001 for 99.99 %. An observer is a source of results, such as a
+canary host.
+
+Tags name the origin of a value:
+* [alarms]: simulations of the statistical test, the paging thresholds and the closing rule.
+* [scan]: the design of the scan, a Bernoulli likelihood scan with a description-length penalty.
+* [lease]: the monitored database's leader fail-over, which takes 3–5 s.
 """
 
 from dataclasses import dataclass
@@ -35,16 +42,22 @@ GRID: tuple[tuple[float, bool], ...] = (
     (0.5, False),
     (0.999, False),
 )
-"""Alternatives of the mixture: ``(value, True)`` is a multiple of p0, ``(value, False)`` a failure ratio. [alarms]"""
+"""The failure ratios that the statistical test compares with p0; their evidence is averaged. [alarms]
+
+``(value, True)`` means ``value`` times p0, and ``(value, False)`` means the failure ratio ``value`` itself.
+"""
 
 CLUSTERING = 0.35
-"""c: the probability of a failure right after another on the same host that a healthy service may show. [alarms]"""
+"""The tolerated probability that a healthy service fails again right after a failure on the same host. [alarms]"""
 
 SCAN_WINDOW_SECONDS = 60.0
 """Length of the recent past that the scan examines. [scan]"""
 
 SCAN_LEAD_SECONDS = 2.0
-"""Time before the first failure that the scan includes, to tell a router from the region before the next batch."""
+"""Time before the first failure that the scan includes.
+
+The successes in it show whether one router or the whole region fails, without waiting for the next batch of results.
+"""
 
 RETENTION_SECONDS = 180.0
 """Retention of individual attempts, long enough for the slowest clearing of a partial failure."""
@@ -53,7 +66,7 @@ EPISODE_GAP_SECONDS = 30.0
 """Failures further apart than this belong to different episodes."""
 
 BACKFILL_SECONDS = 15.0
-"""A reading older than this on arrival counts in the windows only: nobody is paged for the past."""
+"""Results that arrive later than this only count towards availability: nobody is paged for the past."""
 
 BLIND_SECONDS = 15.0
 """With no canary report for this long, the state is INSUFFICIENT_DATA."""
@@ -74,7 +87,7 @@ SCOPE_SAMPLES = {"page": 3, "ticket": 5}
 """Failing samples needed to name a scope. With fewer it is unknown, and the person paged needs a location. [scan]"""
 
 PAGE_BUDGET_FRACTION = 0.02
-"""Page when this fraction of the 30-day budget has burned since the change point (SRE workbook, 1 h row)."""
+"""Page when this fraction of the 30-day budget has burned since the failures began (SRE workbook, 1 h row)."""
 
 PAGE_FAILURE_RATIO = 0.5
 """Page when at least this fraction of the attempts in the scope keeps failing. [alarms]"""
@@ -83,7 +96,7 @@ PAGE_FAILURE_RATIO = 0.5
 REFERENCE_OUTAGE = (0.001, 2.0)
 """The smallest outage worth a page, as p0 and seconds: 2 s at 99.9 %, which is 0.08 % of the 30-day budget.
 
-A looser objective loses as much only later: after 20 s at 99 %. For comparison, a service restart takes 6 s.
+With a looser objective the same loss takes longer: 20 s at 99 %. For comparison, a service restart takes 6 s.
 """
 
 MAX_TOLERATED_OUTAGE_SECONDS = 45.0
@@ -105,8 +118,9 @@ class PageThresholds:
     """The impact that a failure needs before it pages, in addition to statistical evidence.
 
     ``share`` is the failure ratio, ``budget_share`` the fraction of the error budget burned, and ``stable_seconds`` the
-    time for which the scope must stay the same. If ``sustained_seconds`` is None, the value in :data:`KINDS` applies;
-    ``storage_sustained_seconds`` takes its place for kinds that a fail-over can cause.
+    time for which the scope must stay the same. ``sustained_seconds``, if set, shortens the time that :data:`KINDS`
+    requires a failure to last. ``storage_sustained_seconds`` does the same for the kinds of scope that a leader
+    fail-over can affect.
     """
 
     share: float
@@ -134,17 +148,20 @@ REDUCED_REDUNDANCY_THRESHOLDS = PageThresholds(
     sustained_seconds=1.0,
     storage_sustained_seconds=6.0,
 )
-"""The stricter thresholds that apply while something else is under maintenance, and one zone less is in reserve.
+"""The stricter thresholds that apply while maintenance elsewhere leaves one zone fewer in reserve.
 
-A tenth of the attempts failing then pages, as does a quarter of the usual budget. A fail-over (3-5 s [lease]) still
-ends without a page.
+An incident then pages if a tenth of the attempts fail, or a quarter of the usual budget has burned. A leader fail-over
+(3-5 s [lease]) still ends without a page.
 """
 
 MIN_ATTEMPTS_FOR_RATIO = 20
-"""With this many attempts the failure ratio itself is used; with fewer, its lower Jeffreys bound."""
+"""With this many attempts the measured failure ratio is used; with fewer, its lower confidence bound (Jeffreys)."""
 
 RUN_BREAKS_AFTER = 10
-"""This many successes in failure-free seconds end a run of failures: 0.5 ** 10 = 0.1 % if half still failed."""
+"""A run of failures ends after this many successes in seconds without a failure.
+
+If half of the attempts still failed, ten successes in a row would have a probability of 0.1 %.
+"""
 
 WRONG_ANSWERS_PAGE = 2
 """This many incorrect responses (or two hosts that saw one) page, whatever the availability.
@@ -153,16 +170,21 @@ One may be a flipped bit on the observer; two point to the store.
 """
 
 CLEAR_CONFIDENCE = 0.01
-"""d of the clearing rule: ln(1/d)/p_clear successes since the last failure. [alarms]"""
+"""The accepted probability d of closing an incident that is not over. [alarms]
+
+An incident closes after ln(1/d) / p_clear successes since its last failure. That many successes would be this unlikely
+if a fraction p_clear of the attempts still failed.
+"""
 
 CLEAR_CONFIDENCE_PER_RETURN = 0.1
-"""Factor applied to d each time an incident reopens: after closing too early, it needs more evidence to close."""
+"""Factor applied to ``CLEAR_CONFIDENCE`` each time an incident reopens, so that it needs more successes to close."""
 
 CLEAR_FLOOR = 1 / 30
-"""Lower bound of p_clear, which is otherwise a tenth of the failure ratio. A ratio below the bound is used itself.
+"""Lower bound of p_clear, the remaining failure ratio that must be ruled out before an incident closes.
 
-With a tenth failing, closing takes 138 successes: 46 s at three attempts a second. [alarms] suggests 0.01, which takes
-153 s (docs/guide/incidents.md).
+p_clear is normally a tenth of the incident's failure ratio. If that ratio is itself below this bound, p_clear equals
+the ratio. With a tenth of the attempts failing, closing takes 138 successes: 46 s at three attempts a second. [alarms]
+suggests a bound of 0.01, which takes 153 s (docs/guide/incidents.md).
 """
 
 QUIET_SECONDS: tuple[float, ...] = (8.0, 15.0, 25.0, 60.0, 120.0)
@@ -190,7 +212,7 @@ FOLD_COVERAGE = 0.95
 """An incident is folded (merged) into a broader one that covers at least this fraction of its failures."""
 
 FOLD_STABLE_SECONDS = 2.0
-"""Time for which the broader incident must cover those failures, so well that the scan drops the narrower scope."""
+"""Time for which the scan must prefer the broader scope before the narrower incident is merged into it."""
 
 AFTERMATH_SECONDS = 60.0
 """Storage-layer failures within this time after a larger incident are attributed to that incident."""
@@ -199,7 +221,10 @@ AFTERMATH_SUSTAINED_SECONDS = 20.0
 """Such storage-layer failures become an incident of their own if they last this long."""
 
 CUSTOMER_VOTES = 3
-"""Failures that make a customer count as an observer. One observer alone pages only if servers count failures too."""
+"""Failures that a customer must report to count as an observer of an incident.
+
+An incident with a single observer pages only if servers count failures too.
+"""
 
 KEEP_CLOSED_SECONDS = 3_600.0
 """Time for which the evaluator keeps closed incidents in memory. The database keeps them much longer."""
@@ -208,7 +233,7 @@ VERDICT_ALPHA = 1e-4
 """A window is in breach when a service at its objective would look so bad with at most this probability."""
 
 MIN_CELL_ATTEMPTS = 5
-"""A cell of the probe matrix with fewer attempts than this in a minute gets no verdict."""
+"""Minimum probes per minute for a verdict on one combination of zone, endpoint, operation and connection type."""
 
 MAX_NODES = 32_000
 """Maximum number of tracked scopes, which bounds memory against runaway labels.
@@ -219,7 +244,11 @@ There is room for 10,000 services with one check and one address each.
 
 @dataclass(frozen=True, slots=True)
 class ScopePolicy:
-    """The policy for one kind of scope: whether it may page, and for how long the failure must last first."""
+    """The policy for one kind of scope.
+
+    ``pages`` says whether it may page, and ``sustained_seconds`` how long the failure must last first. ``storage`` is
+    true if a leader fail-over in the database can cause such failures.
+    """
 
     pages: bool
     sustained_seconds: float
@@ -245,12 +274,11 @@ KINDS: MappingProxyType[str, ScopePolicy] = MappingProxyType(
         "node": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # From the routers of one zone to one storage node: the network between them.
         "path": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
-        # One operation failing everywhere points to code or a deployment, not a component: see LOGICAL_NATS of the
-        # scan.
+        # One operation failing everywhere points to code or a deployment, not a component (see LOGICAL_NATS).
         "operation": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # A problem of the observer itself does not affect customers.
         "observer_zone": ScopePolicy(pages=False, sustained_seconds=2.0),
         "observer": ScopePolicy(pages=False, sustained_seconds=2.0),
     }
 )
-"""The kinds of scope, in order of preference on a tie. ``storage`` marks those that a fail-over can cause."""
+"""The kinds of scope, in order of preference on a tie. ``node`` is a storage node, ``observer`` a canary host."""

@@ -1,8 +1,10 @@
 """Write incident events to the database in one transaction with their notifications and related state (shell).
 
-This is the only place where incidents are committed. The transaction is retried while the disk is full. Each ordered
-input has its own committer: the collectors' feed, the table counters, and the engine's self-monitoring. Each plans its
-notifications independently, so replaying one input after kill -9 gives the same plan as before, whatever the others do.
+This is the only place where incidents are committed. The transaction is retried while the disk is full.
+
+Three sources produce incidents: the main evaluation loop, the pipeline for per-table counters, and the engine's
+self-monitoring. Each has its own :class:`Committer` and plans its notifications independently. Replaying one source
+after kill -9 therefore gives the same notifications as before, whatever the others do.
 """
 
 import asyncio
@@ -43,9 +45,9 @@ class Committer:
         """The error that is blocking the current commit, if any."""
 
     async def commit(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit] = Commit) -> int:
-        """Commit events together with the state that ``durable`` returns; return the number of new notifications.
+        """Commit events together with the state from ``build_state``, and return the number of new notifications.
 
-        ``durable`` is called after the notifications are planned, so that a snapshot in it includes them.
+        ``build_state`` is called after the notifications are planned, so that a snapshot taken by it includes them.
         """
         commit = self._build_commit(events, durable)
         return await self._write(lambda: self._store.apply(commit, self._clock()))

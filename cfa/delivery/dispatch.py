@@ -1,6 +1,7 @@
 """Monitor the outbox: add fallback and escalation notifications, and alert when a destination is broken (shell).
 
-The outbox is the database table of notifications that :mod:`cfa.delivery.outbox` sends. This module also computes the
+The outbox is the database table of notifications that :mod:`cfa.delivery.outbox` sends. A page goes to a fallback if
+its destination does not accept it, and is escalated if nobody acknowledges it. This module also computes the
 ``delivery`` section of the status.
 """
 
@@ -31,7 +32,10 @@ VIEW_SECONDS = 5.0
 FOLLOW_SECONDS = 30 * 86400.0
 """Time for which a destination that was paged by fallback or escalation keeps getting the follow-ups."""
 RESOLVED_SECONDS = 2 * ABANDON_AFTER_SECONDS
-"""Look-back for manually resolved incidents about a destination. A pending page is at most a day old."""
+"""How far back to look for broken-destination incidents that an operator resolved, so that they are not reopened.
+
+A pending page is at most a day old.
+"""
 SLI_SECONDS = 30 * 86400.0
 
 
@@ -51,7 +55,11 @@ class DeliveryMonitor:
         self._sli_at = float("-inf")
         self._sli: dict[str, Any] = summary(())
         self.added = Counter(dict.fromkeys(("fallback", "escalation", "follow", "pager_path"), 0))
-        """The number of notifications added, by origin: ``fallback``, ``escalation``, ``follow`` or ``pager_path``."""
+        """The number of notifications added, by origin.
+
+        The origins are ``fallback``, ``escalation``, ``follow`` (updates and resolves for those two) and ``pager_path``
+        (incidents about a broken destination).
+        """
         self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._sli}
         """The ``delivery`` section of the status."""
 
@@ -86,6 +94,7 @@ class DeliveryMonitor:
                 logger.warning("%s: %d more notices", origin, new)
 
     async def _check_destinations(self, now: float) -> None:
+        """Open or close incidents about broken destinations, and refresh :attr:`view`."""
         store = self._store
         failing = await store.run(store.failing_destinations)
         unhealthy = broken_destinations(failing, self._configured, now)

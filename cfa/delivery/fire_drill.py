@@ -44,7 +44,7 @@ def is_due(config: FireDrill, last_at: float | None, now: float) -> bool:
 
 
 def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[str, str]:
-    """Return the scope that follows the last drill's, so that every route is tested in turn."""
+    """Return the next configured scope (such as a zone) for a test page. Drills rotate, to test every route."""
     scopes = config.scopes or ({"region": region},)
     before = scopes.index(last.scope) if last is not None and last.scope in scopes else -1
     return dict(scopes[(before + 1) % len(scopes)])

@@ -66,14 +66,16 @@ class FireDrillRunner(Collector):
 
     async def poll(self) -> None:
         """Start a drill that is due, end one that is over, and open tickets for late destinations."""
-        now, real = self._clock(), await self._real_pages()
+        now, real_pages = self._clock(), await self._real_pages()
         latest = await self._store.run(self._store.fire_drills)
         drill, deliveries = latest[0] if latest else (None, [])
         if drill is not None and drill.state == "open":
-            end = end_drill_if_due(self._config, drill, real, now)
+            end = end_drill_if_due(self._config, drill, real_pages, now)
             if end is not None:
                 await self._committer.commit([end])
-        elif self._scheduled and not real and is_due(self._config, None if drill is None else drill.opened_at, now):
+        elif (
+            self._scheduled and not real_pages and is_due(self._config, None if drill is None else drill.opened_at, now)
+        ):
             await self._committer.commit(start_drill(next_scope(self._config, self._region, drill), SCHEDULED_BY, now))
         if drill is not None:
             await self._store.run(self._store.abandon_test_pages, now)
@@ -106,9 +108,9 @@ class FireDrillRunner(Collector):
         by = (await json_body(request, StartDrillBody)).by.strip()
         if not by or len(by) > 100 or not by.isprintable():
             raise RequestRejected(422, "bad_value", "say who does it: by, at most 100 characters")
-        now, real = self._clock(), await self._real_pages()
-        if real:
-            raise RequestRejected(409, "real_page", f"{real[0].id} is open; a drill must not stand beside it")
+        now, real_pages = self._clock(), await self._real_pages()
+        if real_pages:
+            raise RequestRejected(409, "real_page", f"{real_pages[0].id} is open; a drill must not stand beside it")
         latest = await self._store.run(self._store.fire_drills)
         last = latest[0][0] if latest else None
         if last is not None and last.state == "open":
@@ -128,10 +130,15 @@ class FireDrillRunner(Collector):
         """Yield the metrics of the newest drill."""
         if self._last is None:
             return
-        yield gauge("cfa_fire_drill_began_at_seconds", "When the newest fire drill began, UTC", self._last["began_at"])
-        seconds, good = (
+        yield gauge("cfa_fire_drill_began_at_seconds", "Unix time of the latest drill's start", self._last["began_at"])
+        seconds, in_time = (
             {destination["name"]: destination[key] for destination in self._last["destinations"]}
             for key in ("seconds", "in_time")
         )
-        yield gauge("cfa_fire_drill_seconds", "Its time to page; absent if it has not come", seconds, "destination")
-        yield gauge("cfa_fire_drill_in_time", "1 if that was within the objective", good, "destination")
+        yield gauge(
+            "cfa_fire_drill_seconds",
+            "Delivery time of the latest test page; absent until delivered",
+            seconds,
+            "destination",
+        )
+        yield gauge("cfa_fire_drill_in_time", "1 if the latest test page arrived in time", in_time, "destination")

@@ -1,6 +1,7 @@
 """Send a periodic heartbeat to an external dead man's switch while the alarm engine is evaluating results (shell).
 
-The switch must run elsewhere: if this machine dies, nothing on it can raise the alarm.
+A dead man's switch is a service, such as healthchecks.io, that alerts when the heartbeats stop. It must run elsewhere:
+if this machine dies, nothing on it can raise the alarm.
 """
 
 import asyncio

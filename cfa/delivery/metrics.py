@@ -10,11 +10,15 @@ from cfa.delivery.heartbeat import HeartbeatSender
 from cfa.delivery.outbox import Outbox
 from cfa.statistics.metric_families import counter, gauge, quantiles
 
-ACTIVE = ("cfa_active", "1 while this alarm engine is the one that tells people")
+ACTIVE = ("cfa_active", "1 while this alarm engine is the active one and sends notifications")
 
 
 class DeliveryMetrics(Collector):
-    """Collector of the delivery metrics. An engine that runs ``alone`` is reported as active; a pair reports itself."""
+    """Prometheus collector of the delivery metrics.
+
+    ``alone`` is true if the engine has no standby. It is then always active, and ``cfa_active`` is exported here. In an
+    active/standby pair, :class:`cfa.engine.standby.PairMember` exports that metric instead.
+    """
 
     def __init__(
         self, outbox: Outbox, dispatch: DeliveryMonitor, heartbeat: HeartbeatSender | None, *, alone: bool
@@ -27,23 +31,31 @@ class DeliveryMetrics(Collector):
         stats, rows = self._dispatch.view["time_to_page"], self._dispatch.view["destinations"]
         month = {"0.5": stats["p50_seconds"], "0.95": stats["p95_seconds"], "1": stats["most_seconds"]}
         yield quantiles(
-            "cfa_time_to_page_month_seconds", "The same of 30 days, to the first destination", month, "quantile"
+            "cfa_time_to_page_month_seconds",
+            "Time from first failure to first delivered page, over 30 days",
+            month,
+            "quantile",
         )
         broken, waits = ({row["name"]: row[key] for row in rows} for key in ("broken", "page_waits_seconds"))
-        yield gauge("cfa_destination_broken", "1 while a destination takes no pages", broken, "destination")
-        yield gauge("cfa_page_waits_seconds", "How long the oldest refused page has waited", waits, "destination")
-        yield counter("cfa_second_route_notices", "Notices added beside the plan", self._dispatch.added, "origin")
+        yield gauge("cfa_destination_broken", "1 while a destination fails to accept pages", broken, "destination")
+        yield gauge("cfa_page_waits_seconds", "Age of the oldest page whose delivery failed", waits, "destination")
+        yield counter(
+            "cfa_second_route_notices",
+            "Extra notifications, such as fallbacks and escalations",
+            self._dispatch.added,
+            "origin",
+        )
         if (heartbeat := self._heartbeat) is not None:
             outcomes = {outcome: heartbeat.outcomes[outcome] for outcome in ("sent", "failed", "withheld")}
-            yield counter("cfa_heartbeats", "Signs of life by outcome", outcomes, "outcome")
-            yield gauge("cfa_heartbeat_age_seconds", "Seconds since a sign of life was taken", heartbeat.age_seconds)
+            yield counter("cfa_heartbeats", "Heartbeats by outcome", outcomes, "outcome")
+            yield gauge("cfa_heartbeat_age_seconds", "Seconds since the last accepted heartbeat", heartbeat.age_seconds)
         if self._alone:
             yield gauge(*ACTIVE, 1)
 
     def _time_to_page(self) -> Metric:
         family = HistogramMetricFamily(
             "cfa_time_to_page_seconds",
-            "From the first failure's start until a destination had the page",
+            "Time from the first failure until a destination accepted the page",
             labels=("destination",),
         )
         for name, (buckets, total) in self._outbox.time_to_page.histograms().items():

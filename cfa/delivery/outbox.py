@@ -31,9 +31,9 @@ logger = logging.getLogger("cfa.delivery.outbox")
 MAX_IN_FLIGHT = 8
 """Concurrent deliveries to one destination, so that one stuck incident does not hold up the next."""
 MIN_LEASE_SECONDS = 1.0
-"""No delivery starts with less than this left of the lease."""
+"""In an active/standby pair, no delivery starts with less than this left of the active engine's lease."""
 ATTEMPT_TIMEOUT_SECONDS = 660.0
-"""Long, because retrying before the response sends twice: a mail server may take ten minutes (RFC 5321 §4.5.3.2.6)."""
+"""Time limit of one attempt. A mail server may take ten minutes (RFC 5321 §4.5.3.2.6); an early retry sends twice."""
 RESEND_RESOLVED_SECONDS = 900.0
 """Time for which a resolve is resent, as Prometheus does, because Alertmanager loses its alerts on a restart."""
 
@@ -49,8 +49,9 @@ async def _run_once(_name: str, work: Callable[[], Awaitable[None]]) -> None:
 class Outbox:
     """The sender of stored notifications. It only reads and marks rows, and the engine never waits for it.
 
-    ``permit`` returns the seconds for which this engine may still deliver. No delivery continues beyond that, so only
-    one engine of a pair sends. ``supervise`` runs each destination's task, so that a failing one holds up no other.
+    ``permit`` returns the seconds left of this engine's lease, its right to be the active engine of an active/standby
+    pair. Deliveries stop when the lease ends, so only one engine sends. ``supervise`` runs each destination's task and
+    restarts it after an error, so that one destination cannot stop the others.
     """
 
     def __init__(
@@ -78,7 +79,7 @@ class Outbox:
         self.delivered_at: dict[str, float] = {}
         """The time of each destination's last successful delivery, including refreshes."""
         self.remarks: dict[str, str | None] = {}
-        """The problem, if any, with each destination's last fully or partly accepted notification."""
+        """For each destination, the problem (such as a rejected recipient) with its last partly successful delivery."""
         self.permanently_rejected: set[int] = set()
         """The outbox numbers of the notifications that their destination has rejected permanently."""
         self.time_to_page = TimeToPage()
@@ -117,6 +118,7 @@ class _DestinationWorker:
         self._destination = destination
         self._pace = outbox._paces.get(destination.name) or Pacer(can_batch=False)
         self._busy: set[str] = set()
+        """The ids of the incidents with a delivery in flight."""
         self._slow: set[str] = set()
         """The busy incidents that have waited long for a response, and no longer hold other messages back."""
         self._refreshed: dict[str, float] = {}
@@ -140,8 +142,8 @@ class _DestinationWorker:
 
     async def _start_due(self, deliveries: asyncio.TaskGroup) -> float:
         """Start the deliveries that are due, and return the seconds until the next check."""
-        # The store has one thread: a delivery that ended before this read is marked in it, and a later one is still in
-        # _busy.
+        # Nothing is sent twice, because the store runs its calls in order on one thread. A delivery that finished
+        # before this query is already marked as delivered, and the incident of an unfinished one is still in _busy.
         query = self._store.waiting if self._pace.is_batching else self._store.oldest_pending_per_incident
         waiting = await self._store.run(query, self._destination.name)
         now = self._outbox._clock()
@@ -225,7 +227,7 @@ class _DestinationWorker:
     def _record_success(self, batch: Batch, now: float) -> None:
         name = self._destination.name
         self._outbox.delivered_at[name] = now
-        first = name != LOG or len(self._outbox.names) == 1
+        counts_as_first = name != LOG or len(self._outbox.names) == 1
         for pending in batch:
             self._count("delivered")
             self._outbox.permanently_rejected.discard(pending.number)
@@ -237,7 +239,7 @@ class _DestinationWorker:
                 and incident.category == "availability"
             ):
                 seconds = now - incident.first_failure_at
-                self._outbox.time_to_page.observe(name, incident.id, seconds, first=first)
+                self._outbox.time_to_page.observe(name, incident.id, seconds, first=counts_as_first)
 
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
         """Make one attempt. Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code."""
@@ -274,9 +276,9 @@ class _DestinationWorker:
             await asyncio.wait((attempt,), timeout=min(left, UNANSWERED_SECONDS))
 
     async def _refresh(self, deliveries: asyncio.TaskGroup, waiting: set[str], now: float) -> None:
-        """Resend each incident's last notification, resolves included, to a destination that needs refreshing.
+        """Resend each incident's last notification to a destination, such as Alertmanager, that lets alerts expire.
 
-        Incidents with a pending delivery are skipped, so that a refresh cannot undo a resolve.
+        Resolves are resent too. Incidents with a pending delivery are skipped, so that a resend cannot undo a resolve.
         """
         period = self._destination.refresh_seconds or 0.0
         delivered = await self._store.run(

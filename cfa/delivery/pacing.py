@@ -1,9 +1,11 @@
 """Group and rate-limit the notifications for one destination (pure).
 
-Nothing is dropped: a notification that may not go now goes later, in one message with the others that are waiting.
-Grouping holds a page back only if another page went to the same destination within ``group_seconds``, so the first is
-never delayed. A fire drill holds nothing back: it goes alone, after all real notifications, and counts towards neither
-grouping nor the limit.
+Nothing is dropped. A notification that may not be sent yet waits, and is later combined with the others that are
+waiting if the destination supports that. For example, with ``group_seconds`` 30, the first page goes out at once, and
+the pages of the next 30 seconds follow in one message.
+
+A fire drill (a test page) never delays a real notification. It is sent alone and last, and counts towards neither
+grouping nor the rate limit.
 """
 
 from collections import deque
@@ -48,8 +50,8 @@ class Pacer:
     ) -> tuple[list[Batch], float]:
         """Return the batches to send now, one message each, and the seconds until the next check.
 
-        ``busy`` holds the incidents with a delivery in flight; ``slow`` holds those of them that must not block other
-        messages.
+        ``busy`` holds the ids of the incidents with a delivery in flight. ``slow`` is the subset that has waited so
+        long for a response that other messages should no longer wait for it.
         """
         by_incident: dict[str, list[PendingNotification]] = {}
         for pending in waiting:
@@ -62,23 +64,23 @@ class Pacer:
         if not due:
             return [], wait
         due.sort(key=lambda rows: (rows[0].notification.notify != "trigger", rows[0].number))
-        left = self._remaining_quota(now)
-        if left <= 0:
+        quota = self._remaining_quota(now)
+        if quota <= 0:
             return [], min(wait, self._sent[0] + MINUTE - now)
         if not self.is_batching:
-            return [(rows[0],) for rows in due[: int(min(left, len(due)))]], wait
+            return [(rows[0],) for rows in due[: int(min(quota, len(due)))]], wait
         if any(name != self._drill_id and name not in slow for name in busy):
             return [], wait
         if due[0][0].notification.incident.is_test:
             return [(due[0][0],)], wait
-        held = self._held_until(due, now)
-        if held > now:
-            return [], min(wait, held - now)
-        if not self._group_seconds and len(due) <= left:
+        held_until = self._held_until(due, now)
+        if held_until > now:
+            return [], min(wait, held_until - now)
+        if not self._group_seconds and len(due) <= quota:
             return [(rows[0],) for rows in due[:1]], 0.0
         recipients = due[0][0].notification.only
-        alike = (takewhile(lambda pending: pending.notification.only == recipients, rows) for rows in due)
-        together = tuple(pending for rows in alike for pending in rows)[:MAX_BATCH_SIZE]
+        same_recipients = (takewhile(lambda pending: pending.notification.only == recipients, rows) for rows in due)
+        together = tuple(pending for rows in same_recipients for pending in rows)[:MAX_BATCH_SIZE]
         return [together], wait
 
     def record_sent(self, batch: Batch, now: float) -> None:
@@ -100,7 +102,10 @@ class Pacer:
         return self._max_per_minute - len(self._sent)
 
     def _held_until(self, due: Sequence[Sequence[PendingNotification]], now: float) -> float:
-        """Return the end of the grouping window: that of the last page for a page, else that of the last message."""
+        """Return the time until which grouping holds the due notifications back.
+
+        A new page waits ``group_seconds`` after the last page. Anything else waits that long after the last message.
+        """
         if not self._group_seconds:
             return now
         pages = any(rows[0].notification.notify == "trigger" for rows in due)

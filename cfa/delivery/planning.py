@@ -1,7 +1,10 @@
 """Turn incident events into notifications for each destination, and compute retry delays (pure).
 
-A notification's identity is ``(incident, notify, n, destination)``. The evaluator is deterministic, so a replay after
-kill -9 plans the same notifications again, and the outbox ignores those that it already holds.
+A page is sent as a ``trigger``, followed by any ``update`` and a final ``resolve``. A less urgent incident is sent as a
+``ticket`` when it opens and again when it closes.
+
+A notification is identified by its incident, its kind (``notify``), its number within that kind (``n``) and its
+destination. A replay after kill -9 plans the same notifications again, and the outbox table ignores the duplicates.
 """
 
 from collections import Counter
@@ -20,6 +23,8 @@ MAX_BACKOFF_SECONDS = 60.0
 
 
 class _PlannerState(msgspec.Struct, frozen=True):
+    """The stored form of :class:`Planner`, by incident id. ``told`` holds the destinations that were notified."""
+
     counts: dict[str, dict[str, int]]
     labels: dict[str, dict[str, str]]
     told: dict[str, dict[str, str]] = {}
@@ -131,9 +136,10 @@ class Planner:
     def _with_original_labels(
         self, event: IncidentEvent, kind: NotificationKind, n: int, destination: str
     ) -> Notification:
-        """Build a notification with the labels and title of the incident's first one.
+        """Build a notification with the same labels and title as the incident's first, so that receivers match them.
 
-        Tickets have their own, which would otherwise fix the severity before the incident pages.
+        Tickets keep separate labels. Otherwise an incident that began as a ticket would still carry that severity when
+        it pages.
         """
         name = f"{event.incident.id}/ticket" if kind == "ticket" else event.incident.id
         labels = self._labels.setdefault(name, alert_labels(event.incident, self._region))
@@ -143,8 +149,9 @@ class Planner:
     def _choose_recipients(self, incident: Incident, kind: NotificationKind) -> list[tuple[str, NotificationKind]]:
         """Return each destination to notify, with the kind of notification that it gets.
 
-        A destination that got the beginning also gets the end, whatever the routes say by then. If an incident grows to
-        match a new route after its trigger, that route's destinations get this update as their trigger.
+        A destination that was notified of an incident is also notified of its end, even if the routes no longer match.
+        If an incident grows to match a new route, that route's destinations get the update as a ``trigger``, because it
+        is the first that they receive.
         """
         notified = self._notified.setdefault(incident.id, {})
         routed = self._routes.destinations_for(incident, "ticket" if kind == "ticket" else "page")
@@ -189,8 +196,9 @@ class Planner:
 def _notification_kind(event: IncidentEvent) -> NotificationKind | None:
     """Return the kind of notification that an event causes, or None.
 
-    Only pages wake people. A ticket is notified when it opens and when it closes, and a watch never. The end of a muted
-    page is sent as a ticket, to the destinations that had it as a ticket before.
+    An incident of severity ``page`` uses the kind that the event names. One of severity ``ticket`` is notified when it
+    opens and when it closes, and one of severity ``watch`` never. If a muted page ends, a ``ticket`` closes it at the
+    destinations that were sent a ticket for it earlier.
     """
     severity, ends = event.incident.severity, event.event in ("closed", "folded")
     if severity == "page" and (event.notify or not ends):

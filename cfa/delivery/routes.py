@@ -1,8 +1,8 @@
 """Choose the destinations for an incident: by route, by fallback after failed delivery, and by escalation (pure).
 
-Fallback and escalation only add destinations to a notification that was already planned, under the same identity
-``(incident, notify, n)``. Repeating them, even after a crash, therefore adds nothing. A destination added this way also
-gets the updates and the resolve.
+Fallback and escalation copy an existing page to further destinations. A copy keeps the page's incident, kind and
+number, so the outbox table drops it if it is made twice, even after a crash. A destination added this way also gets the
+page's updates and its resolve.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -16,10 +16,11 @@ from cfa.incidents.notification import Notification, PendingNotification
 class Routes:
     """The routing table that maps an incident to the names of its destinations.
 
-    The log gets everything. Every destination is notified when monitoring is blind, because no page can come then.
-    Without routes, a destination gets every incident of a severity that it accepts; with routes, only those that a
-    route sends to it. A page that matches no route goes to all destinations that accept pages, so that a gap in the
-    routes loses none.
+    * The log gets everything.
+    * Without routes, a destination gets every incident of a severity that it accepts.
+    * With routes, it gets only those that a route sends to it.
+    * A page that matches no route goes to all destinations that accept pages, so that it is not lost.
+    * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
     """
 
     def __init__(self, severities: dict[str, frozenset[NotifiedSeverity]], routes: Sequence[Route] = ()) -> None:

@@ -1,6 +1,7 @@
 """Measure time to page: from the scheduled start of the first failed probe until a destination has the page (pure).
 
-This service level indicator covers everything between a customer's failure and a person's phone, except the phone.
+This includes detection, evaluation and delivery. It does not include the time that the destination, such as PagerDuty,
+takes to reach a person.
 """
 
 from bisect import bisect_left
@@ -9,7 +10,7 @@ from collections.abc import Iterable
 
 BUCKETS_SECONDS = (0.5, 1.0, 2.0, 3.0, 5.0, 8.0, 13.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1800.0)
 FIRST = "first"
-"""The label under which the earliest destination other than the log is counted."""
+"""The ``destination`` label of the histogram that counts only each incident's earliest delivery."""
 
 
 class TimeToPage:
@@ -21,7 +22,11 @@ class TimeToPage:
         self._paged: dict[str, None] = {}
 
     def observe(self, destination: str, incident: str, seconds: float, *, first: bool) -> None:
-        """Record a delivered page. With ``first``, it also counts under ``FIRST`` if it is the incident's earliest."""
+        """Record a delivered page.
+
+        ``first`` says that this destination may count as the incident's earliest delivery, under the label ``FIRST``.
+        It is false for the log if there are other destinations.
+        """
         self._add(destination, seconds)
         if first and incident not in self._paged:
             self._paged[incident] = None

@@ -61,9 +61,9 @@ class BackgroundTasks(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the failure count and the health of every task."""
         failures = {name: task.failures for name, task in self.tasks.items()}
-        yield counter("cfa_task_failures", "Times that a task of the alarm engine raised", failures, "task")
+        yield counter("cfa_task_failures", "Failures of the engine's background tasks", failures, "task")
         unhealthy = {name: task.is_unhealthy(self._clock()) for name, task in self.tasks.items()}
-        yield gauge("cfa_task_ill", "1 for a task that raised within ten minutes", unhealthy, "task")
+        yield gauge("cfa_task_ill", "1 if the task failed in the last ten minutes", unhealthy, "task")
 
 
 def _describe_error(error: BaseException) -> str:

@@ -1,9 +1,14 @@
-"""The main loop: read the collector's feed, pass it to the evaluator and commit the incident events (shell).
+"""The main loop: read results from the collector, pass them to the evaluator and store the incident events (shell).
 
-One loop reads, evaluates and commits in order, so a snapshot always matches its cursor (the position in the feed). It
-never waits for a notification to be delivered. After kill -9 the newest snapshot is restored and the feed is read again
-from its cursor. The evaluator is deterministic, so notifications that were already committed are planned again under
-the same ids and change nothing.
+The feed is the collector's ordered stream of results, and the cursor is the engine's position in it. One loop reads,
+evaluates and commits in order, so a snapshot of the evaluator always matches its cursor. The loop never waits for a
+notification to be delivered.
+
+After kill -9 the engine restores the newest snapshot and reads the feed again from that cursor. The evaluator is
+deterministic, so it produces the same notifications under the same ids, and the database ignores the duplicates.
+
+The counter pipeline (:mod:`cfa.engine.counters`) is an optional second loop that evaluates per-table request counters.
+It has its own incidents, but shares the database and the journal of operator actions with this loop.
 """
 
 import asyncio
@@ -73,6 +78,7 @@ class Engine:
         self.evaluator = evaluator
         self.cursor = 0
         self.responding_cells: set[Cell] = set()
+        """The combinations of zone, endpoint, operation and connection type that have responded to a probe."""
         self.fed_at: float | None = None
         """Monotonic time of the last entry; None before the first entry of this process run."""
         self._feed_error: str | None = None
@@ -100,7 +106,7 @@ class Engine:
         self._committed_cursor = 0
         """The cursor that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
         self._uncommitted = False
-        """True while the evaluator is ahead of the database. A snapshot then would hide events not yet notified."""
+        """True while the evaluator has events that are not stored yet. A snapshot taken then would lose them."""
 
     @classmethod
     async def open(
@@ -117,7 +123,7 @@ class Engine:
             try:
                 evaluator = factory.restore(config, snapshot.judgement)
                 planner = Planner.restore(routes, config.region, snapshot.notifications)
-                answered = msgspec.json.decode(snapshot.answered, type=set[Cell])
+                cells = msgspec.json.decode(snapshot.answered, type=set[Cell])
             except ValueError as error:
                 logger.warning("cannot use the snapshot at cursor %d: %s", snapshot.cursor, error)
                 continue
@@ -125,7 +131,7 @@ class Engine:
             engine.cursor, engine._received_at, engine.responding_cells = (
                 snapshot.cursor,
                 snapshot.received_at,
-                answered,
+                cells,
             )
             engine._anchor = (max(engine._anchor[0], snapshot.received_at), engine._anchor[1])
             break
@@ -177,7 +183,7 @@ class Engine:
 
     @property
     def is_fed(self) -> bool:
-        """True if an entry has arrived within ``FED_SECONDS``."""
+        """True if a feed entry has arrived within ``RECEIVING_SECONDS``."""
         return self.fed_at is not None and self._monotonic() - self.fed_at <= FED_SECONDS
 
     async def run(self) -> None:
@@ -206,15 +212,15 @@ class Engine:
 
     async def _read(self) -> list[FeedEntry]:
         """Return the next entries, ticking the evaluator every second while waiting for them."""
-        reading = asyncio.ensure_future(
+        read_task = asyncio.ensure_future(
             self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=WAIT_SECONDS),
         )
         try:
-            while not await self._wait_for_entries(reading, TICK_SECONDS):
+            while not await self._wait_for_entries(read_task, TICK_SECONDS):
                 await self._tick()
-            return reading.result()
+            return read_task.result()
         finally:
-            reading.cancel()
+            read_task.cancel()
 
     async def _wait_for_entries(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
         """Wait up to ``seconds`` for entries, applying any operator actions. Return whether the entries arrived."""
@@ -235,7 +241,7 @@ class Engine:
             await self._tick()
 
     async def _commit_replayed(self) -> None:
-        """Replay and commit the operator actions after the snapshot's last entry, without waiting for the next."""
+        """Replay and commit the operator actions that followed the snapshot's last feed entry."""
         events = self._actions.replay(self.cursor + 1)
         if events:
             self._uncommitted = True
@@ -251,7 +257,7 @@ class Engine:
 
     async def _apply_action(self, action: OperatorAction) -> ActionResult:
         at = max(self.now(), self._received_at)
-        if self.cursor < self._committed_cursor:  # its position in the feed would be in the past
+        if self.cursor < self._committed_cursor:  # the action would be recorded at an already committed position
             return ActionRejection(
                 "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
             )
@@ -279,7 +285,8 @@ class Engine:
     ) -> ActionRejection | None:
         """Return the rejection, if any, of an action on a stored incident that the evaluator does not know.
 
-        If such an incident is open, it belongs to the counter pipeline, to the engine's self-monitoring, or to nothing.
+        Such an incident is closed, belongs to the counter pipeline, is about the engine itself, or was orphaned by a
+        lost snapshot. ``unknown`` is the rejection to return for an orphan.
         """
         if incident.state == "closed" or incident.is_internal or self._is_counter_incident(incident):
             return validate_incident_action(action, incident)
@@ -371,7 +378,11 @@ class Engine:
             await self._save(events, snapshot=True)
 
     async def _start_at(self, oldest: int) -> None:
-        """Resume at the collector's oldest entry: ahead of the cursor after a gap, behind it if the ledger is new."""
+        """Resume at the collector's oldest entry, because it no longer has the entry at our cursor.
+
+        Either the collector has dropped entries that we had not read, or its database (the ledger) was replaced and its
+        numbering started over.
+        """
         if oldest <= self.cursor:
             self.gaps += 1
             logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)

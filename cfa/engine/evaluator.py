@@ -1,10 +1,17 @@
-"""The evaluator: a state machine that turns feed entries and operator actions into incident events (pure).
+"""The evaluator: a state machine that turns probe results and operator actions into incident events (pure).
 
-:mod:`cfa.engine.engine` passes it each entry of the collector's feed. Its only clock is ``FeedEntry.received_at`` and
-the ``at`` of an action or a :meth:`Evaluator.tick`. The same entries and actions in the same order therefore give the
-same events with the same incident ids, and a replay from a snapshot after kill -9 pages nobody twice.
+:mod:`cfa.engine.engine` passes it each entry of the feed, the collector's ordered stream of results. For each entry,
+:meth:`Evaluator.step` updates the statistics, runs the detectors, and returns the incidents that opened, changed or
+closed. The attributes are described in :mod:`cfa.engine.evaluator_state`.
 
-A recused host is a canary host whose results are not trusted. The evaluator is blind while no canary reports.
+A scope is a location of failures, such as a zone, a service or a table. The cube is the index of all scopes, and a
+``node`` is a scope's number in it. The scan is the search for the narrowest scope that explains recent failures. A
+canary host that proves faulty itself is untrusted (``recused`` in JSON), and its results are ignored. The evaluator is
+"blind" while no canary reports at all.
+
+The evaluator never reads a clock: it takes the time from entries, actions and :meth:`Evaluator.tick`. The same inputs
+in the same order therefore give the same events with the same incident ids, and a replay from a snapshot after kill -9
+pages nobody twice.
 """
 
 from dataclasses import asdict
@@ -83,27 +90,31 @@ class Evaluator(EvaluatorState):
         return self.triage.process_events([*early_events, *events, *self._resolve_removed()], self.at)
 
     def _resolve_removed(self) -> list[IncidentEvent]:
+        """Close the open incidents about services or endpoints that were removed from the configuration."""
         removed = self.config.removed
         open_incidents = [
             triaged.incident
             for triaged in self.triage.incidents.values()
             if removed and triaged.incident.state == "open"
         ]
-        gone = [
+        removed_ids = [
             incident.id
             for incident in open_incidents
             if is_removed(incident, self._widen_scope(incident.scope), removed, self.at)
         ]
-        return [event for identity in gone for event in self._resolve(identity, NO_LONGER_WATCHED)]
+        return [event for incident_id in removed_ids for event in self._resolve(incident_id, NO_LONGER_WATCHED)]
 
     def _set_back(self, seconds: int) -> None:
-        """Shift all stored times after the collector's clock was set back. Planned mutes keep their times."""
+        """Shift all stored times after the collector's clock was set back. Planned mutes keep their calendar times."""
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
 
     def tick(self, at: float) -> list[IncidentEvent]:
-        """Advance to ``at`` without an entry. Stale data is INSUFFICIENT_DATA, which is never an incident by itself."""
+        """Advance the clock to ``at`` without a feed entry, so that a lack of canary reports is noticed.
+
+        Stale data turns the state into INSUFFICIENT_DATA. That state alone is never an incident.
+        """
         at = max(at, self.at)
         return self.triage.process_events(
             [*self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS), *self._update_blindness(at)], at
@@ -126,7 +137,7 @@ class Evaluator(EvaluatorState):
         return [*self.triage.apply_action(action, self.at), *self.triage.process_events(closed, self.at)]
 
     def _resolve(self, incident_id: str, reason: str = RESOLVED) -> list[IncidentEvent]:
-        """Close an incident because an operator resolved it or its subject was removed from the configuration."""
+        """Close an incident that an operator resolved, or whose service or endpoint is no longer configured."""
         events = self.canaries.resolve(incident_id, self._build_context(), reason)
         if events:
             self._reset_after_close()
@@ -182,7 +193,7 @@ class Evaluator(EvaluatorState):
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
 
     def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
-        """Return the ``availability`` section of the status: the windows of every observed scope and side at ``at``."""
+        """Return the status's ``availability`` section: the rolling windows of each scope, for reads and writes."""
         self.intake.windows.advance(max(at, self.at))
         return availability_view(self.intake, max(at, self.at), limit)
 
@@ -213,7 +224,7 @@ class Evaluator(EvaluatorState):
             self.failed_at = failed
 
     def _retract_host(self, host: str) -> None:
-        """Retract a host's results of the last minute from all statistics and open alerts."""
+        """Remove an untrusted host's results of the last minute from all statistics and open alerts."""
         rows = self.intake.attempts.rows()
         recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
         node = self.intake.cube.node_index(("observer", (host,)))
@@ -227,25 +238,26 @@ class Evaluator(EvaluatorState):
         self.canaries.recount(self._build_context())
 
     def _build_context(self) -> EvaluationContext:
-        intake = self.intake
-        rows = self.observers.trusted_rows(intake.cube, intake.attempts.rows())
-        episode = self.episode_at if self.episode_at is not None else self.at
+        """Collect the read-only inputs that the canary detector needs for one evaluation."""
+        statistics = self.intake
+        rows = self.observers.trusted_rows(statistics.cube, statistics.attempts.rows())
+        episode_start = self.episode_at if self.episode_at is not None else self.at
         return EvaluationContext(
             at=self.at,
-            since=max(self.at - SCAN_WINDOW_SECONDS, episode - SCAN_LEAD_SECONDS),
+            since=max(self.at - SCAN_WINDOW_SECONDS, episode_start - SCAN_LEAD_SECONDS),
             region=self.config.region,
-            cube=intake.cube,
+            cube=statistics.cube,
             rows=rows,
-            failures=[f for f in intake.attempts.failures if self.observers.is_trusted(f.host, f.received)],
-            log_evidence=intake.evidence.log_evidence(),
-            change=intake.evidence.change_point,
-            failing_since=intake.windows.failing_since,
+            failures=[f for f in statistics.attempts.failures if self.observers.is_trusted(f.host, f.received)],
+            log_evidence=statistics.evidence.log_evidence(),
+            change=statistics.evidence.change_point,
+            failing_since=statistics.windows.failing_since,
             log_threshold=shared_threshold(self.intake.evidence.log_evidence(), self._threshold()),
             alone_log_threshold=self._threshold(),
             burning=self._burn_severities(),
-            updates_per_year=intake.evidence.updates_per_year(),
-            allowed=intake.allowed,
-            allowed_by_default=intake.objective.allowed(),
+            updates_per_year=statistics.evidence.updates_per_year(),
+            allowed=statistics.allowed,
+            allowed_by_default=statistics.objective.allowed(),
             servers=self.servers,
             joins=self.joins,
             recused=tuple(sorted(self.observers.untrusted)),
@@ -258,11 +270,12 @@ class Evaluator(EvaluatorState):
         )
 
     def _burn_severities(self) -> NDArray[np.int8] | None:
-        """Return the severity of the burn-rate rules that each node meets, or None without rules or nodes."""
+        """Return, for each scope, the severity of the burn-rate rules that it meets; None without rules or scopes."""
         rules, allowed = self.config.burn_rates, np.array(self.intake.allowed_by_node)
         return burn_rate_severities(self.intake.windows, allowed, rules) if rules and len(allowed) else None
 
     def _threshold(self) -> float:
+        """Return the evidence (a log likelihood ratio) that a scope needs, given the tolerated rate of false pages."""
         return self.intake.evidence.log_threshold(self.config.false_pages_each)
 
     def _silent_zones(self) -> tuple[str, ...]:
@@ -291,6 +304,7 @@ class Evaluator(EvaluatorState):
         return self.canaries.set_blind(self._build_context(), is_blind=blind) if self.canaries.open else []
 
     def _needs_evaluation(self) -> bool:
+        """Return whether an evaluation is due and could change something: it is costly, so healthy periods skip it."""
         if self.is_blind or self.at - self.evaluated_at < EVALUATION_SECONDS:
             return False
         if self.canaries.open or any(not r.itself for r in self.observers.untrusted.values()):
@@ -298,10 +312,11 @@ class Evaluator(EvaluatorState):
         if self.failed_at is None or self.at - self.failed_at > SCAN_WINDOW_SECONDS:
             return False
         log_evidence = self.intake.evidence.log_evidence()
-        evident = bool((log_evidence >= shared_threshold(log_evidence, self._threshold())).any())
-        return evident or self.intake.attempts.failed_sequence > self.looked_at_sequence
+        has_enough_evidence = bool((log_evidence >= shared_threshold(log_evidence, self._threshold())).any())
+        return has_enough_evidence or self.intake.attempts.failed_sequence > self.looked_at_sequence
 
     def _evaluate(self) -> list[IncidentEvent]:
+        """Find the scopes that explain recent probe failures, and open, update or close their incidents."""
         if not self._needs_evaluation():
             return []
         self.evaluated_at, self.looked_at_sequence = self.at, self.intake.attempts.failed_sequence
@@ -327,6 +342,7 @@ class Evaluator(EvaluatorState):
         return events
 
     def _explain(self, context: EvaluationContext) -> tuple[ScopeScan | None, tuple[Explanation, ...]]:
+        """Run the scan, and return it with the scopes that it chose as explanations of the failures."""
         scan = context.build_scan(self.canaries.closed_alert_mask(context), self.canaries.favoured)
         return scan, () if scan is None else scan.explain()
 
@@ -340,8 +356,8 @@ class Evaluator(EvaluatorState):
             stable = explanation.kind == "observer" and self.canaries.is_stable(
                 explanation.node, self.at, STABLE_PAGE_SECONDS
             )
-            since = context.rows.compress(context.rows["at"] >= context.since)
-            if stable and self.observers.is_contradicted(self.intake.cube, since, explanation):
+            recent_rows = context.rows.compress(context.rows["at"] >= context.since)
+            if stable and self.observers.is_contradicted(self.intake.cube, recent_rows, explanation):
                 host = self.intake.cube.nodes[explanation.node][1][0]
                 self.observers.mark_untrusted(host, self.at)
                 self._retract_host(host)

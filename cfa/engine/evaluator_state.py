@@ -32,7 +32,28 @@ from fivenines_core.wire.series import service_of
 
 
 class EvaluatorState:
-    """Everything that a snapshot saves and restores. The evaluator adds the steps that change it."""
+    """The evaluator's statistics, detectors and timestamps: everything that a snapshot saves and restores.
+
+    Statistics:
+    * ``statistics``: the counts and evidence from canary probes.
+    * ``observers``: the canary hosts, and which of them are trusted.
+    * ``servers``: the health and request counts that servers report about themselves.
+    * ``joins``: the outcome that the server recorded for each recently failed probe.
+    * ``versions``: request counts by deployed version, for the deployment gate.
+
+    Detectors:
+    * ``canaries``: opens incidents from failed probes.
+    * ``counters`` and ``slow``: open incidents from the failed and the slow requests that servers and customers count.
+    * ``triage``: applies silences, maintenance windows and acknowledgements to the incidents of all detectors.
+
+    Progress, with times in UTC seconds on the collector's clock:
+    * ``at``: the current time.
+    * ``evaluated_at``: the last evaluation of probe failures.
+    * ``looked_at_sequence``: the sequence number of the newest failure at that evaluation.
+    * ``canary_at``: the last report from any canary. ``is_blind`` is true while that is too long ago.
+    * ``failed_at``: the last failed probe.
+    * ``episode_at``: the start of the current run of failures.
+    """
 
     def __init__(self, config: CfaConfig) -> None:
         self.config = config
@@ -46,9 +67,9 @@ class EvaluatorState:
         self._services: dict[str, str | None] = {}
         """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._paths_known = 0
-        settings = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
+        counter_settings = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._widen_scope, self._counter_causes)
-        self.counters = RequestFailureDetector(settings, self.triage, config.endpoint_via)
+        self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
         self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage) if slow else None
         self.counter_detectors: tuple[RequestFailureDetector, ...] = (
@@ -71,13 +92,19 @@ class EvaluatorState:
         self.looked_at_sequence = 0
 
     def _gates_for(self, scope: Mapping[str, str]) -> PageThresholds:
+        """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
         return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
 
     def _counter_causes(self, incident: Incident, at: float) -> list[str]:
+        """Return the ids of the request-counter incidents that already explain ``incident``."""
         return [cause for detector in self.counter_detectors for cause in detector.explaining_ids(incident, at)]
 
     def _widen_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
-        """Add to a scope the zone of its component and the service of its check or address, where they are known."""
+        """Add the enclosing zone and service to a scope, where they are known.
+
+        For example, a router's scope gains the router's zone, so that a silence for that zone covers it. The mapping is
+        learned from the paths (host, endpoint, router, storage node) that probes have taken.
+        """
         for path in self.intake.cube.paths[self._paths_known :]:
             for name, zone in (
                 (path.host, path.observer_zone),

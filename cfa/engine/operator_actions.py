@@ -32,7 +32,10 @@ class ActionQueue:
         self._to_replay = deque(sorted(stored, key=lambda recorded: recorded.number))
 
     def replay(self, before: int) -> list[IncidentEvent]:
-        """Replay the actions that precede entry ``before``. Their events were already notified under the same ids."""
+        """Replay the stored actions that came before the feed entry with cursor ``before``, and return their events.
+
+        The events have the same ids as the first time, so nobody is notified twice.
+        """
         events: list[IncidentEvent] = []
         while self._to_replay and self._to_replay[0].after < before:
             events += self._evaluator.act(self._to_replay.popleft())
@@ -62,7 +65,7 @@ class ActionQueue:
         return self._evaluator.check_action(action, at)
 
     def apply(self, action: OperatorAction, *, after: int, at: float) -> tuple[RecordedAction, list[IncidentEvent]]:
-        """Apply a new action after the entry ``after``. The caller must commit it through :meth:`pop_uncommitted`."""
+        """Apply a new action at feed cursor ``after``. The caller must commit it through :meth:`pop_uncommitted`."""
         recorded = RecordedAction(number=self._evaluator.triage.applied + 1, after=after, at=at, action=action)
         self._uncommitted.append(recorded)
         return recorded, self._evaluator.act(recorded)

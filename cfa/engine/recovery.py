@@ -1,7 +1,10 @@
-"""Help the engine recover after a restart: close orphaned incidents and track which cells have responded (pure).
+"""Help the engine recover after a restart: close orphaned incidents and track readiness (pure).
 
-An incident is orphaned if the database has it open but the evaluator lost it with its snapshots. A cell is one
-combination of zone, endpoint, operation and connection that canaries probe.
+An incident is orphaned if it is open in the database but unknown to the evaluator, because the evaluator's snapshots
+were lost. Nothing else would ever close it.
+
+The engine reports ready only after enough cells have responded to a probe. A cell is one combination of zone, endpoint,
+operation and connection type that canaries probe.
 """
 
 from collections.abc import Collection, Iterable
@@ -12,16 +15,16 @@ from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 
 Cell = tuple[str, str, str, str]
-"""Zone, endpoint, operation and connection of one cell of the matrix."""
+"""A cell's zone, endpoint, operation and connection type."""
 
 STATE_LOST = "judgement_state_lost"
 
 
 def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) -> set[Cell]:
-    """Return the cells in which a canary got a response. A throttle counts; a refused connection does not.
+    """Return the cells in which a canary got a response. A throttled request counts; a refused connection does not.
 
-    Leaves out ``rare_operations``, which are probed too rarely to wait for, and attempts that confirm another host's
-    failure, which belong to no cell.
+    ``rare_operations`` are left out, because they are probed too rarely to wait for. So are the extra probes that
+    double-check another host's failure, because they belong to no cell.
     """
     if entry.vantage is not Vantage.CANARY:
         return set()

@@ -1,6 +1,11 @@
 """Serialise the evaluator's state to a snapshot and restore it, upgrading snapshots of older versions (pure).
 
-The format is versioned msgpack with arrays as bytes; pickle is not used.
+The engine saves a snapshot every few seconds, so that after a restart it only has to replay the newest results. The
+format is versioned msgpack with arrays as bytes; pickle is not used.
+
+The stored keys never change, so some differ from the attribute names: ``desk`` is the incident triage, ``recused`` the
+untrusted canary hosts, and ``heard_at`` their last report times. ``cube`` is the index of scopes (zones, services,
+tables, ...), and each of its ``nodes`` is one scope.
 """
 
 from collections import Counter
@@ -23,7 +28,7 @@ VERSION = 10
 OLDER_VERSIONS = (5, 6, 7, 8, 9)
 """Older snapshot versions that can still be read."""
 LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
-"""The counter detectors up to version 7, each with its incident key and the source of the counts it evaluated."""
+"""The two request-counter detectors of versions up to 7: snapshot key → (incident key, source of the counts)."""
 SCALARS = (
     "at",
     "evaluated_at",
@@ -50,14 +55,14 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
 
 def dump(evaluator: EvaluatorState) -> bytes:
     """Serialise all state that can affect a later decision."""
-    intake, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
+    statistics, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
     return msgspec.msgpack.encode(
         {
             "version": VERSION,
             "scalars": {name: getattr(evaluator, name) for name in SCALARS},
-            "cube": intake.cube.state(),
+            "cube": statistics.cube.state(),
             **{name: component.state() for name, component in _components(evaluator).items()},
-            "last_bad_at": intake.last_bad_at,
+            "last_bad_at": statistics.last_bad_at,
             "open": canaries.open,
             "closed": canaries.closed,
             "candidates": list(canaries.candidates.items()),
@@ -88,8 +93,8 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
 def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     """Shift every time in the evaluator's state back by ``seconds``."""
     state = msgspec.msgpack.decode(dump(evaluator))
-    rings = {name: state.pop(name) for name in ("windows", "matrix")}
-    _load_state(evaluator, shift_timestamps(state, seconds) | rings)
+    ring_buffers = {name: state.pop(name) for name in ("windows", "matrix")}
+    _load_state(evaluator, shift_timestamps(state, seconds) | ring_buffers)
     for detector in evaluator.counter_detectors:
         detector.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
     evaluator.intake.windows.set_back(seconds)
@@ -100,7 +105,8 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
 def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
     """Upgrade a snapshot to the current layout.
 
-    Components that were added later start empty. Up to version 8 no mute repeats, which is the default anyway.
+    Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
+    default.
     """
     state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}} | state
     state = state if state["version"] > 5 else _upgrade_from_v5(state)
@@ -108,7 +114,7 @@ def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:
-    """Gather under ``others`` the incidents that version 5 keeps per detector: one open at most, and recent ones."""
+    """Move the incidents that version 5 stores with each detector into the shared ``others`` component."""
     keys = {
         "masked": LEGACY_COUNTER_DETECTORS["masked"][0],
         "durability": archive.KEY,
@@ -126,9 +132,10 @@ def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
-    """Rename to ``service`` the nodes, alerts and incidents of checks, which up to version 6 are stored as ``table``.
+    """Change the scope kind of service checks from ``table``, which versions up to 6 use, to ``service``.
 
-    Without this, their open incidents would page again.
+    This applies to the scope index, the alerts and the incidents. Otherwise an open incident would no longer match its
+    scope, and would page again.
     """
     tables: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
@@ -149,14 +156,14 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
-    intake, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
+    statistics, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
     for name in SCALARS:
         setattr(evaluator, name, state["scalars"][name])
-    intake.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
+    statistics.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
     for name, component in _components(evaluator).items():
         component.load(state[name])
-    intake.last_bad_at = state["last_bad_at"]
-    intake.reserve()
+    statistics.last_bad_at = state["last_bad_at"]
+    statistics.reserve()
     canaries.open = msgspec.convert(state["open"], list[ProbeAlert], dec_hook=_decode_counter)
     canaries.closed = msgspec.convert(state["closed"], list[ProbeAlert], dec_hook=_decode_counter)
     candidates = msgspec.convert(state["candidates"], list[tuple[int, CandidateScope]], dec_hook=_decode_counter)

@@ -1,8 +1,9 @@
 """Run an alarm engine as one of an active/standby pair, switching roles as it gains or loses the lease (shell).
 
-Only the lease holder evaluates and notifies. The standby keeps a copy of the active engine's database, so taking over
-works like a restart after kill -9: it restores the newest snapshot, reads the feed from its cursor, gets the same
-incidents under the same ids, and knows every delivery that was recorded.
+The lease is a time-limited lock that the collectors grant to one engine. Only its holder evaluates results and sends
+notifications. The standby keeps a copy of the active engine's database, so taking over works like a restart after kill
+-9. It restores the newest snapshot and reads the collector's results from there. It thus finds the same incidents under
+the same ids, and knows which notifications were already delivered.
 """
 
 import asyncio
@@ -62,14 +63,14 @@ class PairMember(Collector):
         )
         self._follower: Follower | None = None
         self.is_healthy: Callable[[], bool] = lambda: True
-        """Health check of the active engine. One that cannot page lets its lease expire."""
+        """Health check of the active engine. While it fails, the lease is not renewed, so the peer takes over."""
         self._background = BackgroundTasks()
         self._is_leader = False
         self.takeovers = 0
 
     @property
     def active(self) -> bool:
-        """True while this engine leads. A freeze longer than the lease makes it False before the loop notices."""
+        """True while this engine leads and its lease is valid, which may have expired while the process was frozen."""
         return self._is_leader and self._lease.remaining() > 0
 
     @property
@@ -103,9 +104,9 @@ class PairMember(Collector):
                 logger.info("%s follows %s", self._pair.name, self._pair.peer)
                 if ready is not None:
                     ready.set()
-                works = {"follower": follower.run} | ({} if heartbeat is None else {"heartbeat": heartbeat.run})
-                keep = self._background.supervise
-                tasks = [asyncio.create_task(keep(name, work), name=f"cfa-{name}") for name, work in works.items()]
+                jobs = {"follower": follower.run} | ({} if heartbeat is None else {"heartbeat": heartbeat.run})
+                supervise = self._background.supervise
+                tasks = [asyncio.create_task(supervise(name, work), name=f"cfa-{name}") for name, work in jobs.items()]
                 try:
                     while not await self._may_lead(follower):
                         await asyncio.sleep(self._lease.pause_seconds)
@@ -184,7 +185,7 @@ class PairMember(Collector):
         """Yield the metrics for role, takeovers and replication lag."""
         yield gauge(*ACTIVE, self.active)
         yield counter("cfa_takeovers", "Times that this alarm engine has become the active one", self.takeovers)
-        yield gauge("cfa_follower_lag_seconds", "Seconds since the active one's changes were had", self.lag_seconds)
+        yield gauge("cfa_follower_lag_seconds", "Seconds since the standby was last in sync", self.lag_seconds)
 
     def _build_standby_app(self) -> web.Application:
         """Build the standby's API, which serves its role and the replicated incidents. It never reports ready."""
@@ -228,7 +229,7 @@ class PairMember(Collector):
         return str(own.with_user(None).with_host(host)) if host and own.host not in (None, host) else None
 
     def _build_heartbeat(self, follower: Follower) -> HeartbeatSender | None:
-        """Build the standby's own dead man's switch, so that a standby that stops replicating is noticed too."""
+        """Build the standby's own heartbeat. It stops when replication stalls, so that an external monitor notices."""
         if self._config.heartbeat is None:
             return None
 

@@ -75,7 +75,10 @@ class Follower:
         self.synced_at = self._monotonic()
 
     async def _fetch_and_apply(self, changes: Changes, *, full_copy: bool) -> None:
-        """Fetch up to the newest change, then apply all at once: a prefix could hold a snapshot without its pages."""
+        """Fetch all remaining changes, then apply them in one transaction.
+
+        Applying only some could store a snapshot without the notifications that were committed with it.
+        """
         rows, size = list(changes.rows), 0
         while changes.rows and changes.rows[-1][0] < changes.newest:
             changes = await self._fetch_changes(changes.rows[-1][0], wait=0.0)
@@ -84,8 +87,10 @@ class Follower:
             if size > MAX_COPY_BYTES:
                 raise ValueError("the other alarm engine's state is too large")
         if rows or full_copy:
-            at = ReplicaPosition(source=changes.store, seq=rows[-1][0] if rows else changes.newest, epoch=changes.epoch)
-            await self._store.run(self._store.apply_changes, rows, at, full_copy=full_copy)
+            position = ReplicaPosition(
+                source=changes.store, seq=rows[-1][0] if rows else changes.newest, epoch=changes.epoch
+            )
+            await self._store.run(self._store.apply_changes, rows, position, full_copy=full_copy)
 
     async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
         url = f"{self._pair.peer.rstrip('/')}/v1/changes"

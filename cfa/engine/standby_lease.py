@@ -1,8 +1,9 @@
-"""Acquire and renew, at the collectors, the lease that makes one alarm engine of a pair the active one (shell).
+"""Acquire and renew the lease that makes one alarm engine of an active/standby pair the active one (shell).
 
-An engine is active while it holds the lease at every collector that responds, and at least one does. Two engines that
-reach the same collector never both hold it. If a network partition leaves each with its own collector, both are active:
-a duplicate page is better than none, and receivers that deduplicate by incident id show it once.
+The lease is a time-limited lock that collectors grant. An engine is active if at least one collector responds and every
+responding collector grants it the lease. Two engines that reach the same collector are therefore never both active. If
+a network partition leaves each engine with its own collector, both become active. That is deliberate: a duplicate page
+is better than none, and receivers that deduplicate by incident id show it once.
 """
 
 import asyncio
@@ -70,7 +71,7 @@ class Lease:
     async def acquire(self) -> bool:
         """Acquire or renew the lease at every collector, and return whether it was granted.
 
-        Collectors are always contacted in the same order, so that of two competing engines one is first everywhere.
+        Collectors are always contacted in the same order, so that two competing engines cannot each win a part of them.
         """
         began, held = self._monotonic(), self.remaining() > 0
         granted: list[_Grant] = []

@@ -1,7 +1,7 @@
 """Build the JSON of ``GET /v1/status`` and ``GET /v1/availability`` from the evaluator's rolling counts (pure).
 
-A node is one scope that is counted (a region, zone, service, ...), and its family is the kind of scope. A side is
-``read`` or ``write``.
+Availability is reported per scope: a region, a zone, a service and so on. In the arrays of counts, ``node`` is the
+index of a scope, and ``side`` selects reads or writes. A scope's ``family`` is its kind, such as ``zone``.
 """
 
 from itertools import groupby, islice
@@ -26,40 +26,40 @@ SHOWN_FAMILIES = (
     "table",
     "partition",
 )
-"""Families in the availability view. Routers, nodes and observers are tracked only as evidence."""
+"""The kinds of scope that are shown. Routers, storage nodes and canary hosts are counted only to locate failures."""
 
 
-def availability_view(intake: CanaryStatistics, at: float, limit: int | None = None) -> list[dict[str, object]]:
-    """Return a row for every shown node and side ever observed, with its windows and the UTC month so far.
+def availability_view(statistics: CanaryStatistics, at: float, limit: int | None = None) -> list[dict[str, object]]:
+    """Return a read row and a write row for each observed scope, with its rolling windows and the UTC month so far.
 
-    ``limit`` caps the nodes of each family. A month with ``whole`` false reaches back further than the counts kept
-    here, so the complete figure must come from the ledger.
+    ``limit`` caps the number of scopes of each kind. If the month began before the oldest counts held in memory, its
+    ``whole`` field is false, and the complete value must come from the collector's database.
     """
     rows: list[dict[str, object]] = []
-    sums = intake.windows.sums
-    # One failure is enough to see an outage, because canaries probe again at once after a failure.
+    sums = statistics.windows.sums
+    # Estimate how soon an outage would be noticed. One failed probe is enough, because canaries then retry at once.
     attempts = sums[:WINDOWS_UP_TO_DAY, ..., [GOOD, BAD]].sum(axis=-1)
     detection_seconds = seconds_to_detect(attempts.reshape(WINDOWS_UP_TO_DAY, -1), 1).reshape(-1, len(SIDES))
-    order = sorted(
+    shown_scopes = sorted(
         (SHOWN_FAMILIES.index(family), values, i)
-        for i, (family, values) in enumerate(intake.cube.nodes)
+        for i, (family, values) in enumerate(statistics.cube.nodes)
         if family in SHOWN_FAMILIES
     )
     is_seen = sums[-1].any(axis=(1, 2))
-    families = groupby((item for item in order if is_seen[item[2]]), key=lambda item: item[0])
-    order = [item for _, members in families for item in islice(members, limit)]
-    months, is_complete = intake.windows.month_to_date(at, [node for _, _, node in order])
-    for (family, _, node), month in zip(order, months, strict=True):
+    families = groupby((item for item in shown_scopes if is_seen[item[2]]), key=lambda item: item[0])
+    shown_scopes = [item for _, members in families for item in islice(members, limit)]
+    months, is_complete = statistics.windows.month_to_date(at, [node for _, _, node in shown_scopes])
+    for (family, _, node), month in zip(shown_scopes, months, strict=True):
         for side, name in enumerate(SIDES):
             if sums[-1, node, side].any():
-                windows = {w: counts_view(intake, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
-                this_month = counts_view(intake, month[side], node) | {"whole": is_complete}
-                scope = scope_of(intake.cube.nodes[node])
-                after = to_json_seconds(
+                windows = {w: counts_view(statistics, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
+                this_month = counts_view(statistics, month[side], node) | {"whole": is_complete}
+                scope = scope_of(statistics.cube.nodes[node])
+                seconds_to_notice = to_json_seconds(
                     max(detection_seconds[node, side], KINDS[SHOWN_FAMILIES[family]].sustained_seconds)
                 )
                 row = {"scope": scope, "side": name, "windows": windows, "month": this_month}
-                rows.append(row | {"outage_seen_after_seconds": after})
+                rows.append(row | {"outage_seen_after_seconds": seconds_to_notice})
     return rows
 
 
@@ -74,11 +74,11 @@ def as_tables(rows: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [row | {"scope": {"table": row["scope"]["service"]}} for row in rows if set(row["scope"]) == {"service"}]
 
 
-def counts_view(intake: CanaryStatistics, counts: Counts, node: int) -> dict[str, object]:
-    """Return a node's counts with the statistics derived from them. A value that cannot be known is None."""
+def counts_view(statistics: CanaryStatistics, counts: Counts, node: int) -> dict[str, object]:
+    """Return a scope's counts with the statistics derived from them. A value that cannot be known is None."""
     # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
     good, bad = (max(0, int(counts[kind])) for kind in (GOOD, BAD))
-    allowed = intake.allowed(node)
+    allowed = statistics.allowed(node)
     low, high = jeffreys_interval(bad, good + bad) if good + bad else (None, None)
     return {
         "good": good,

@@ -1,8 +1,11 @@
 """Compute the state and availability of every service at one moment, sorted worst first (pure).
 
 The result backs ``GET /v1/services`` and the per-service metrics. A service's counts come from canary probes if it has
-any, and otherwise from the request counters of servers or customers. Services are indexes into NumPy arrays, as
-numbered by :class:`cfa.api.services.catalogue.ServiceCatalogue`.
+any, and otherwise from the request counters of servers or customers.
+
+There may be thousands of services, so the work is done on NumPy arrays. A service's ``number`` is its index in them, as
+assigned by :class:`cfa.api.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed
+together as one service, the "store".
 """
 
 import fnmatch
@@ -36,7 +39,8 @@ _INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at",
 class ServiceBoard:
     """The state of all services at one time. It is a copy, and stays valid while the evaluator continues.
 
-    ``counts[window, service]`` holds the good and the bad count.
+    ``names`` and ``state`` (an index into ``STATES``) are indexed by service number. ``counts[window, service]`` holds
+    the good and the bad count. ``order`` lists the numbers of the services to show, worst first.
     """
 
     def __init__(
@@ -66,24 +70,32 @@ class ServiceBoard:
     def _state_from_results(
         self, evaluator: Evaluator, catalogue: ServiceCatalogue
     ) -> tuple[Counts, NDArray[np.float64]]:
-        """Return each service's state from recent results alone, and the last result's time if the state is unknown."""
+        """Return each service's state from its recent results, ignoring incidents, and the time that state began.
+
+        The time is that of the last result if the state is ``unknown``, and NaN otherwise.
+        """
         size, config = len(self.names), self._config
-        last = np.full(size, np.nan)
+        last_result_at = np.full(size, np.nan)
         cells, owners = _keys_and_values(catalogue.of_cell)
-        np.fmax.at(last, owners, np.array(evaluator.intake.matrix.last_at, float)[cells])
+        np.fmax.at(last_result_at, owners, np.array(evaluator.intake.matrix.last_at, float)[cells])
         default_cadence = max(DEFAULT_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
         stale_after = BLIND_SECONDS + 2 * np.array([config.services.get(name, default_cadence) for name in self.names])
         recent = self.counts[np.searchsorted(WINDOW_SECONDS[:-1], stale_after), np.arange(size)]
-        is_probed_now = (self.at - last <= stale_after) & (self.at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS)
+        is_probed_now = (self.at - last_result_at <= stale_after) & (
+            self.at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS
+        )
         is_counted_now = self.at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
         is_known = np.where(self._is_probed, is_probed_now, is_counted_now) & recent.any(axis=1)
-        now = _probe_counts(evaluator.intake.windows.counts_over(RECENT_SECONDS)[None], catalogue)[0]
-        newest = np.where(now.any(axis=1)[:, None], now, recent)
+        last_seconds = _probe_counts(evaluator.intake.windows.counts_over(RECENT_SECONDS)[None], catalogue)[0]
+        newest = np.where(last_seconds.any(axis=1)[:, None], last_seconds, recent)
         state = np.where(is_known, np.where(newest[:, GOOD] > 0, OK, DEGRADED), UNKNOWN)
-        return state, np.where(is_known, np.nan, last)
+        return state, np.where(is_known, np.nan, last_result_at)
 
     def _listed_mask(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
-        """Select the services that are configured or had results in 30 days, except removed ones that are silent."""
+        """Select the services to list: those that are configured or had results in the last 30 days.
+
+        A service that was removed from the configuration is listed only while its results still arrive.
+        """
         is_listed: NDArray[np.bool_] = self.counts[-1].any(axis=1) | (self.at - self._since < WINDOW_SECONDS[-1])
         for kind, _, name in (key.partition("=") for key in self._config.removed):
             if kind == "service" and name in numbers:
@@ -100,7 +112,11 @@ class ServiceBoard:
                         self.state[numbers[name]], self._since[numbers[name]] = MAINTENANCE, mute.starts_at
 
     def _mark_incidents(self, number: int) -> None:
-        """Set a service's state from its incidents. Maintenance excuses an incident; a silence does not."""
+        """Set a service's state from its open incidents.
+
+        Muted incidents are ignored only during a maintenance window. A silence just stops notifications, so the service
+        still shows as failing.
+        """
         state = self.state[number]
         if incidents := [
             incident for incident in self._open_incidents(number) if state != MAINTENANCE or not incident.muted_by
@@ -129,9 +145,9 @@ class ServiceBoard:
         """Return one service as the SERVICE object of ``docs/reference/api.md``."""
         name, allowed, since = self.names[number], float(self._allowed[number]), float(self._since[number])
         hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()
-        slow, left = self._config.objectives.slow.get(name), budget_remaining(good, bad, allowed)
+        slow, budget_left = self._config.objectives.slow.get(name), budget_remaining(good, bad, allowed)
         rate = burn_rate(hour[GOOD], hour[BAD], allowed)
-        lasts = _seconds_of_budget_left(left, rate, (good + bad) / max(1, sum(hour)))
+        budget_seconds = _seconds_of_budget_left(budget_left, rate, (good + bad) / max(1, sum(hour)))
         return {
             "name": name,
             "kind": "store" if name == self._store else "service",
@@ -145,18 +161,19 @@ class ServiceBoard:
             "good": good,
             "bad": bad,
             "availability": availability(good, bad),
-            "budget_remaining": left,
+            "budget_remaining": budget_left,
             "burn_rate": rate,
-            "budget_gone_at": None if lasts is None else self.at + lasts,
+            "budget_gone_at": None if budget_seconds is None else self.at + budget_seconds,
             "slow_ms": slow and slow.limit_ms,
         }
 
 
 def _seconds_of_budget_left(left: float | None, rate: float | None, hours: float) -> float | None:
-    """Return the seconds until the error budget is spent at the current burn rate, or None.
+    """Return the seconds until the error budget is spent at the current burn rate, or None if it will not be.
 
-    ``hours`` is the window's traffic as a multiple of the last hour's. A window that is not yet full earns budget with
-    every attempt. A full one is assumed to shed old failures at its average rate.
+    ``left`` is the fraction of the budget that remains. ``hours`` is the traffic in the 30-day window, measured in
+    hours of current traffic. While the window is not yet full, every new attempt adds to the budget. Once it is full,
+    old failures are assumed to drop out of it at their average rate.
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
@@ -179,7 +196,10 @@ def windows_view(counts: Counts) -> dict[str, dict[str, Any]]:
 
 
 def subject_counts(counter_set: CounterSet) -> Counts:
-    """Return good and bad by ``[window, subject]``, reads plus writes. A subject is one table from one source."""
+    """Return good and bad request counts, reads plus writes, indexed by ``[window, subject]``.
+
+    A subject is one table as counted by one source: the servers or the customers.
+    """
     rows = np.stack(
         [counter_set.tables.rings.sums[kind][:, : counter_set.tables.rows] for kind in (GOOD, BAD)], axis=-1
     )
@@ -189,7 +209,10 @@ def subject_counts(counter_set: CounterSet) -> Counts:
 def _incidents_by_service(
     evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident]
 ) -> dict[int, list[Incident]]:
-    """Group incidents by service. A counter incident names only its worst tables, so its alert supplies the rest."""
+    """Group incidents by service number, worst first.
+
+    An incident from request counters names only its worst tables. The others are taken from the detector's alert.
+    """
     subjects_by_incident = {
         alert.incident.id: alert.subjects().tolist() for alert in evaluator.counters.incidents.open if alert.incident
     }
@@ -209,12 +232,14 @@ def _keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
 
 
 def _sum_by_service(counts: Counts, owners: Counts, size: int) -> Counts:
+    """Sum ``counts[window, row]`` by service. ``owners[row]`` is the number of the row's service."""
     sums = np.zeros((len(counts), size, 2), np.int64)
     np.add.at(sums.swapaxes(0, 1), owners, counts.swapaxes(0, 1))
     return np.maximum(sums, 0)
 
 
 def _probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
+    """Return the good and bad probe counts, reads plus writes, indexed by ``[window, service]``."""
     nodes, owners = _keys_and_values(catalogue.of_node)
     return _sum_by_service(sums[:, nodes, 0, :2] + sums[:, nodes, 1, :2], owners, len(catalogue.numbers))
 

@@ -1,7 +1,12 @@
-"""Number the known services and map counts and incidents to the service that they belong to (pure).
+"""Give each service a number, and look up the service that a count or an incident belongs to (pure).
 
-Counts are indexed in three places: the cube (one node per scope, such as a zone or a table), the matrix (one cell per
-probed endpoint, operation, zone and connection) and the roster (one subject per table with request counters).
+The evaluator does not keep its counts by service. It has several indexes of its own, and the catalogue maps each of
+them to service numbers:
+
+* ``of_node``: by scope, such as a service or a table. The index of scopes is called the cube.
+* ``of_path``: by probe path, the combination of host, endpoint, table and so on that a probe used.
+* ``of_cell``: by cell of the status matrix, a combination of zone, endpoint, operation and connection type.
+* ``of_subject``: by row of the request counters, which is one table as counted by servers or by customers.
 """
 
 from collections.abc import Collection
@@ -14,24 +19,24 @@ from fivenines_core.wire.series import service_of
 
 
 class ServiceCatalogue:
-    """An index of services by number, updated incrementally as the cube, the matrix and the roster grow."""
+    """An index of services by number, updated incrementally as the evaluator sees new scopes and tables."""
 
     def __init__(self, configured: Collection[str]) -> None:
         self.store = "(store)" if "store" in configured else "store"
-        """The name of the service that groups all tables which belong to no other service."""
+        """The name of the catch-all service for the database tables that belong to no other service."""
         self.numbers = {name: number for number, name in enumerate(configured)}
         self.of_node: dict[int, int] = {}
-        """The service number of each cube node whose counts add up to that service's total."""
+        """The service number of each scope whose counts are part of that service's total."""
         self.of_path: list[int] = []
         self.of_cell: dict[int, int] = {}
         self.of_subject: list[int] = []
         self.not_followed: set[int] = set()
-        """The services that are not tracked because the cube is full."""
+        """The services that are not tracked because the limit on the number of scopes was reached."""
         self._of_endpoint: dict[str, int] = {}
 
-    def update(self, intake: CanaryStatistics, roster: TableIndex) -> None:
+    def update(self, statistics: CanaryStatistics, table_index: TableIndex) -> None:
         """Index the paths, cells and tables that were added since the last call."""
-        cube, cells = intake.cube, intake.matrix.cells
+        cube, cells = statistics.cube, statistics.matrix.cells
         for path in cube.paths[len(self.of_path) :]:
             service = service_of(path.table, path.operation)
             number = self._of_endpoint[path.endpoint or ""] = self.number(service)
@@ -44,10 +49,10 @@ class ServiceCatalogue:
         if len(self.of_cell) < len(cells):
             known = self._of_endpoint
             self.of_cell = {index: known[cell[1]] for index, cell in enumerate(cells) if cell[1] in known}
-        self.of_subject += [self.number(service_of(table, "")) for table in roster.tables[len(self.of_subject) :]]
+        self.of_subject += [self.number(service_of(table, "")) for table in table_index.tables[len(self.of_subject) :]]
 
     def number(self, service: str | None) -> int:
-        """Return a service's number, assigning one if it is new. None stands for the store."""
+        """Return a service's number, assigning one if it is new. None selects the catch-all service, ``store``."""
         return self.numbers.setdefault(service or self.store, len(self.numbers))
 
     def services_of(self, incident: Incident) -> list[str]:

@@ -1,6 +1,7 @@
 """Build the detail view of one service: recent probe results, and availability by check, zone and address (pure).
 
-The view also lists the service's components that report request counters.
+The view also lists the service's components that report request counters. A component's ``vantage`` is the source of
+its counts: ``canary``, ``server`` or ``customer``. A service is identified by its ``number`` in the catalogue.
 """
 
 from collections.abc import Iterator
@@ -35,24 +36,25 @@ def service_detail(
 
 def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
     """Yield the service's probed endpoints, addresses and zones, except those shared with another service."""
-    cube, is_own = evaluator.intake.cube, np.array(catalogue.of_path) == number
-    members = cube.membership[: len(is_own)]
-    nodes = np.unique(members[is_own])
-    nodes = nodes[~np.isin(nodes, members[~is_own]) & (nodes != NO_NODE)]
-    zones = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
-    for node in sorted(nodes.tolist(), key=cube.nodes.__getitem__):
-        if cube.nodes[node][0] in ("endpoint", "router", zones):
-            scope = {key: value for key, value in scope_of(cube.nodes[node]).items() if key != "service"}
-            counts = np.maximum(evaluator.intake.windows.sums[:, node, :, :2].sum(axis=1), 0)
+    scope_index, is_own_path = evaluator.intake.cube, np.array(catalogue.of_path) == number
+    scopes_by_path = scope_index.membership[: len(is_own_path)]
+    own_scopes = np.unique(scopes_by_path[is_own_path])
+    own_scopes = own_scopes[~np.isin(own_scopes, scopes_by_path[~is_own_path]) & (own_scopes != NO_NODE)]
+    zone_kind = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
+    for scope_number in sorted(own_scopes.tolist(), key=scope_index.nodes.__getitem__):
+        if scope_index.nodes[scope_number][0] in ("endpoint", "router", zone_kind):
+            scope = {key: value for key, value in scope_of(scope_index.nodes[scope_number]).items() if key != "service"}
+            counts = np.maximum(evaluator.intake.windows.sums[:, scope_number, :, :2].sum(axis=1), 0)
             yield {"scope": scope, "vantage": "canary", "windows": windows_view(counts)}
 
 
 def _counted_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
-    roster, counts = evaluator.counters.counter_set.table_index, subject_counts(evaluator.counters.counter_set)
-    subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
-    for subject in sorted(subjects, key=roster.tables.__getitem__):
+    """Yield the service's components that have request counters, once for each source of counts."""
+    table_index, counts = evaluator.counters.counter_set.table_index, subject_counts(evaluator.counters.counter_set)
+    rows = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
+    for row in sorted(rows, key=table_index.tables.__getitem__):
         yield {
-            "scope": {"table": roster.tables[subject]},
-            "vantage": str(VANTAGES[roster.vantage[subject]]),
-            "windows": windows_view(counts[:, subject]),
+            "scope": {"table": table_index.tables[row]},
+            "vantage": str(VANTAGES[table_index.vantage[row]]),
+            "windows": windows_view(counts[:, row]),
         }

@@ -22,7 +22,10 @@ def step_starts(name: str, at: float) -> range:
 
 
 def build_graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Point]) -> dict[str, Any]:
-    """Return one service's good and bad counts and latency quantiles per step; None for steps without attempts."""
+    """Return one service's good and bad counts and latency quantiles per step; None for steps without attempts.
+
+    Only one source of counts is used: canary probes if there are any, otherwise request counters.
+    """
     source = min((point.source for point in outcomes), default=None)
 
     def sum_by_step(points: Sequence[Point], width: int) -> Counts:

@@ -8,11 +8,11 @@ from cfa.api.services.board import STATES, ServiceBoard, windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
 
 _FIELDS = {
-    "since": ("cfa_service_state_since_timestamp_seconds", "When the present state began"),
+    "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),
     "objective": ("cfa_service_objective_ratio", "The availability objective"),
-    "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Part of the 30-day error budget left"),
-    "burn_rate": ("cfa_service_burn_rate", "Budget burned per budget earned in the last hour"),
-    "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "When the budget is spent at that rate"),
+    "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Fraction of the 30-day error budget left"),
+    "burn_rate": ("cfa_service_burn_rate", "Failure ratio of the last hour divided by the allowed ratio"),
+    "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected Unix time of budget exhaustion"),
 }
 
 
@@ -34,15 +34,17 @@ def _families(board: ServiceBoard, numbers: list[int]) -> Iterator[Metric]:
         for number in numbers
         for window, values in windows_view(board.counts[:, number]).items()
     }
-    yield gauge("cfa_service_availability_ratio", "good / valid in the rolling window", ratios, "service", "window")
+    yield gauge("cfa_service_availability_ratio", "good / (good + bad) in the window", ratios, "service", "window")
     attempts = {(name, result): row[result] for name, row in rows.items() for result in ("good", "bad")}
     yield gauge("cfa_service_attempts", "Attempts of the last 30 days", attempts, "service", "result")
     limits = {name: row["slow_ms"] and row["slow_ms"] / 1000 for name, row in rows.items()}
-    yield gauge("cfa_service_slow_limit_seconds", "Answers that take longer are slow", limits, "service")
+    yield gauge("cfa_service_slow_limit_seconds", "Latency above which a response is slow", limits, "service")
     starts = {
         (name, incident["id"], incident["severity"]): incident["first_failure_at"]
         for name, row in rows.items()
         for incident in row["incidents"]
     }
     labels = ("service", "incident", "severity")
-    yield gauge("cfa_service_incident_start_timestamp_seconds", "First failure, while open", starts, *labels)
+    yield gauge(
+        "cfa_service_incident_start_timestamp_seconds", "Unix time of an open incident's first failure", starts, *labels
+    )

@@ -19,7 +19,7 @@ from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
 
 CONNECT_SECONDS, RESPONSE_SECONDS = 5.0, 30.0
-"""Timeouts. Giving up on connecting is safe, but a receiver that responds slowly may already have the message."""
+"""Timeouts. The response gets longer, because a slow receiver may already have the message and a retry repeats it."""
 MAX_RESPONSE_BYTES = 200
 RETRYABLE_STATUSES = frozenset({408, 425, 429})
 """Client errors that may be gone at the next attempt."""
@@ -43,7 +43,7 @@ def proxy_of(url: str) -> str | None:
 
 
 class JsonPoster:
-    """Posts JSON to one destination over its own session, so that a stuck one blocks no other's connections."""
+    """A client that posts JSON to one destination. It has its own connection pool, so a stuck one blocks no other."""
 
     def __init__(self, url: str | Path, access: Access, path: str = "") -> None:
         """Create the client. ``path`` is appended to ``url``.
@@ -123,8 +123,8 @@ async def _read_start(response: aiohttp.ClientResponse) -> str:
 
 def _failure_from(response: aiohttp.ClientResponse, text: str) -> DeliveryFailed:
     wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
-    for_good = 300 <= response.status < 500 and response.status not in RETRYABLE_STATUSES
-    return DeliveryFailed(f"HTTP {response.status} {text}".strip(), wait_seconds=wait, permanent=for_good)
+    is_permanent = 300 <= response.status < 500 and response.status not in RETRYABLE_STATUSES
+    return DeliveryFailed(f"HTTP {response.status} {text}".strip(), wait_seconds=wait, permanent=is_permanent)
 
 
 def parse_retry_after(retry_after: str, now: float) -> float:

@@ -1,11 +1,12 @@
-"""Send notifications by SMTP, with all mails about one incident in one thread (shell).
+"""Send notifications by SMTP, with all mails about one incident in one mail thread (shell).
 
-A Message-ID is derived from its notification, so a mail sent twice after a crash has the same id, and many mailboxes
-keep one copy. No other mail has that id. Every mail about an incident is a reply to its first ticket and its first page
-(RFC 5322 §3.6.4), whichever the recipient has, and keeps the first subject, which Gmail needs to thread them.
+A mail's Message-ID is derived from its notification. A mail that is sent twice after a crash therefore has the same id,
+and many mailboxes keep one copy. Later mails refer to both the incident's first ticket and its first page (RFC 5322
+§3.6.4), because a recipient may have received only one of them. They also keep the first subject, which Gmail needs for
+threading.
 
-This uses aiosmtplib rather than smtplib in a thread. A silent server would hold a thread until the socket times out at
-each step, whereas a coroutine is cancelled with the attempt and closes its connection.
+This uses aiosmtplib rather than the blocking smtplib. An unresponsive server would hold a worker thread until the
+socket times out at each step, whereas a coroutine is cancelled with the attempt and closes its connection.
 """
 
 import asyncio
@@ -145,13 +146,13 @@ def build_mail(
     message = new_message(sender, recipients, now)
     audience = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
     message["Message-ID"] = message_id(sender, f"{notification.key}@{audience}")
-    first = [message_id(sender, f"{key}@{audience}") for key in _thread_root_keys(incident.id)]
-    before = first[: first.index(message["Message-ID"])] if message["Message-ID"] in first else first
-    if before:
-        message["In-Reply-To"] = before[-1]
-        message["References"] = " ".join(before)
+    root_ids = [message_id(sender, f"{key}@{audience}") for key in _thread_root_keys(incident.id)]
+    parent_ids = root_ids[: root_ids.index(message["Message-ID"])] if message["Message-ID"] in root_ids else root_ids
+    if parent_ids:
+        message["In-Reply-To"] = parent_ids[-1]
+        message["References"] = " ".join(parent_ids)
     subject = f"[{labels['region']}] {title_of(notification)}"
-    message["Subject"] = one_line(subject if message["Message-ID"] in first else f"Re: {subject}")
+    message["Subject"] = one_line(subject if message["Message-ID"] in root_ids else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
     message["X-Fivenines-Alert"] = notification.labels["alertname"]
     if notification.notify == "trigger":

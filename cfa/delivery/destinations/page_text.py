@@ -1,6 +1,8 @@
 """Render a notification as plain text, with everything that the person on call needs in the first ten lines (pure).
 
-All destinations use this text, and add their own framing.
+The text is a headline followed by labelled lines: what fails, since when, how much, where, and what to do next. All
+destinations use it, and add their own framing. An incident's scope is the location of the failure, such as a zone or a
+service. Its finding is the kind of failure, such as ``outage`` or ``slow``.
 """
 
 import datetime as dt
@@ -133,11 +135,11 @@ def next_step(incident: Incident) -> str:
     for prefix, step in _REASON_STEPS:
         if top_reason.startswith(prefix):
             return step
-    first = FINDING_TEXTS[incident.finding].step
-    if first and not first.endswith("; "):
-        return first
+    finding_step = FINDING_TEXTS[incident.finding].step
+    if finding_step and not finding_step.endswith("; "):
+        return finding_step
     scope_steps = (step for key, step in NEXT_STEPS if key in incident.scope)
-    return first + next(scope_steps, "open the console and look at the matrix")
+    return finding_step + next(scope_steps, "open the console and look at the matrix")
 
 
 def _describe_failure(incident: Incident) -> str:

@@ -11,9 +11,10 @@ MAX_RETRY_AFTER_SECONDS = 300.0
 class DeliveryFailed(Exception):
     """The destination did not accept the notification. The message gives the reason, without secrets.
 
-    ``wait_seconds`` is the delay that it requested (``Retry-After``), capped at :data:`MAX_RETRY_AFTER_SECONDS`.
-    ``permanent`` means that retries will fail until the configuration changes; they continue, but the fallback is used
-    at once. ``only`` lists the recipients not yet reached, if others were.
+    ``wait_seconds`` is the delay that the destination requested (``Retry-After``), capped at
+    :data:`MAX_RETRY_AFTER_SECONDS`. ``permanent`` means that retries will fail until the configuration changes. The
+    outbox still retries, but also notifies the fallback destination at once. After a partial delivery, ``only`` lists
+    the recipients that still need the message.
     """
 
     def __init__(

@@ -42,7 +42,7 @@ class ActionRows:
         return [_decode_action(row) for row in rows]
 
     def _reset_action_positions(self) -> None:
-        """Move all actions before the first feed entry, for when the collector's ledger has been replaced."""
+        """Move all actions before the first feed entry, because the collector's entry numbers have started over."""
         self._db.execute("UPDATE actions SET after = 0")
 
 

@@ -1,5 +1,8 @@
 """The alarm engine's durable state in one SQLite file: feed cursor, incidents, outbox and snapshots (shell).
 
+The feed is the collector's ordered stream of results, and the cursor is the engine's position in it. The outbox holds
+the notifications to send.
+
 All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
 kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
 cursor.
@@ -70,8 +73,8 @@ T = TypeVar("T")
 class Snapshot:
     """The engine's complete state after the entry at ``cursor``, which was received at ``received_at``.
 
-    ``judgement`` is the serialised evaluator, ``notifications`` the notification planner, and ``answered`` the cells
-    that have responded.
+    ``judgement`` is the serialised evaluator, and ``notifications`` the serialised notification planner. ``answered``
+    lists the combinations of zone, endpoint, operation and connection type that have responded to a probe.
     """
 
     cursor: int
@@ -83,9 +86,11 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Commit:
-    """The changes from one batch of feed entries or one tick, applied atomically.
+    """The changes from one batch of feed entries or one timer tick, applied atomically.
 
-    ``runs`` record the merge order of several feeds; ``tables`` holds the inputs of the counter pipeline.
+    ``incidents`` pairs each changed incident with the time of the change. With several collectors, ``runs`` records the
+    order in which their entries were merged, and the stored order after position ``forget_runs_after`` is discarded
+    first. ``tables`` holds the inputs that the pipeline for per-table request counters needs for a replay.
     """
 
     cursor: int = 0
@@ -203,7 +208,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         return 0 if row is None else int(row[0])
 
     def forget_cursor(self) -> None:
-        """Drop the cursor and the snapshots, because the collector has a new ledger whose cursors start over."""
+        """Drop the cursor and the snapshots, because the collector has a new database whose cursors start over."""
         self._db.execute("DELETE FROM meta WHERE key = 'cursor'")
         self._db.execute("DELETE FROM snapshots")
         self._reset_action_positions()

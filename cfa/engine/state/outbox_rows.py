@@ -34,7 +34,7 @@ class OutboxRows:
         ).rowcount
 
     def add_notifications(self, notifications: Iterable[Notification], origin: str, now: float) -> int:
-        """Add notifications that the planner did not produce, and return how many were new. ``origin`` says why."""
+        """Add extra notifications and return how many were new. ``origin`` is the reason, such as ``fallback``."""
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             return sum(self._save_notification(notification, now, origin) for notification in notifications)
@@ -114,7 +114,10 @@ class OutboxRows:
         )
 
     def last_delivered(self, destination: str, since: float) -> list[tuple[Notification, Incident]]:
-        """Return the last notification delivered here, and the current state, of each incident open since ``since``."""
+        """Return the last notification delivered to ``destination`` for each incident, with the incident's state.
+
+        Only incidents that are open, or closed at or after ``since``, are included.
+        """
         rows = self._db.execute(
             "SELECT told.body, i.body, MAX(number) FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
             "ON told.incident = i.id WHERE COALESCE(i.closed_at, 9e18) >= ? AND destination = ? "
@@ -152,7 +155,8 @@ class OutboxRows:
     def missing_follow_ups(self, since: float = 0.0) -> list[Notification]:
         """Return the updates and resolves still owed to destinations that were paged by fallback or escalation.
 
-        The planner does not know about those destinations. Only pages created at or after ``since`` are considered.
+        Regular notifications go only to the routed destinations, so these extra ones would never learn that the
+        incident ended. Only pages created at or after ``since`` are considered.
         """
         rows = self._db.execute(
             "SELECT told.destination, MIN(next.number), next.body FROM (SELECT t.incident, t.destination, "

@@ -25,7 +25,12 @@ Row = tuple[int, str, Any, dict[str, Any] | None]
 
 
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
-    """A batch of changes for the standby. ``store`` identifies the database; ``newest`` is its latest change."""
+    """A batch of changes for the standby.
+
+    ``store`` is the id of the sender's database, and ``newest`` the sequence number of its latest change. ``active`` is
+    true if the sender is the active engine. ``epoch`` is the term number of the lease under which the data was written;
+    data with a higher epoch is newer.
+    """
 
     store: str
     epoch: int
@@ -103,7 +108,10 @@ class ReplicaRows:
         return Changes(store=str(local["store"]), epoch=epoch, active=active, newest=newest, pruned=pruned, rows=rows)
 
     def _prune(self, newest: int) -> int:
-        """Drop old log entries of deleted rows (each discarded snapshot leaves one). Return the pruned position."""
+        """Drop old log entries of deleted rows, and return the sequence number up to which they are dropped.
+
+        Every discarded snapshot leaves such an entry, so the log would otherwise grow without limit.
+        """
         pruned = int(self._read_local().get("pruned", 0))
         if newest - pruned < PRUNE_EVERY:
             return pruned
@@ -155,6 +163,7 @@ class ReplicaRows:
         )
 
     def _read_local(self) -> dict[str, Any]:
+        """Return the ``local`` table: this database's id and replication position, which are not replicated."""
         return dict(self._db.execute("SELECT key, value FROM local").fetchall())
 
     def _write_local(self, **values: Any) -> None:

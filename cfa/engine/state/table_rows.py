@@ -1,8 +1,11 @@
-"""Journal the inputs that the counter pipeline gets from outside its feed, so that a replay is exact (shell).
+"""Store the extra inputs of the counter pipeline, so that a replay after a restart gives the same result (shell).
 
-The counter pipeline (:mod:`cfa.engine.counters`) evaluates per-table request counters. Its outside inputs are operator
-actions and causes (other incidents that can explain failures). Each is stored with its tick, in UTC seconds on the
-collector's clock, and a replay applies it at the same tick.
+The counter pipeline (:mod:`cfa.engine.counters`) evaluates per-table request counters in fixed time steps, called
+ticks. A tick is identified by its time, in UTC seconds on the collector's clock. The counters can be read from the
+collector again, but two other inputs cannot:
+
+* ``tables_placed`` records the tick at which each operator action was applied.
+* ``tables_causes`` records the other incidents that could explain a table's failures at each tick.
 """
 
 import sqlite3
@@ -28,16 +31,18 @@ class TableRows:
         self._db.executemany("INSERT OR IGNORE INTO tables_causes VALUES (?, ?)", rows)
 
     def table_inputs(self, number: int, at: float) -> TableInputs:
-        """Return the ticks of the actions after the ``number``-th, and the causes known at tick ``at`` and later."""
-        placed = self._db.execute("SELECT number, at FROM tables_placed WHERE number > ? ORDER BY number", (number,))
+        """Return the inputs needed to replay from a checkpoint taken at tick ``at``, after action ``number``."""
+        action_ticks = self._db.execute(
+            "SELECT number, at FROM tables_placed WHERE number > ? ORDER BY number", (number,)
+        )
         causes = self._db.execute(
             "SELECT at, body FROM tables_causes WHERE at >= (SELECT COALESCE(MAX(at), 0) FROM tables_causes WHERE at <= ?) "
             "ORDER BY at",
             (at,),
         )
-        reached = self._db.execute("SELECT value FROM meta WHERE key = 'tables_at'").fetchone()
+        last_tick_row = self._db.execute("SELECT value FROM meta WHERE key = 'tables_at'").fetchone()
         return TableInputs(
-            placed=tuple((n, after) for n, after in placed),
+            placed=tuple((n, after) for n, after in action_ticks),
             causes=tuple((tick, msgspec.json.decode(body, type=tuple[Cause, ...])) for tick, body in causes),
-            reached=0.0 if reached is None else float(reached[0]),
+            reached=0.0 if last_tick_row is None else float(last_tick_row[0]),
         )
