@@ -1,9 +1,13 @@
 """Merge several collectors' feeds into one order that can be reproduced after a restart (pure).
 
-Entries are ordered by ``received_at``. An idle feed is waited for, but only for :data:`HOLD_SECONDS`, and a feed that
-is down is not, so evaluation continues. The order therefore depends on arrival times. To make it reproducible it is
-journaled as :class:`FeedRun` records, in the same transaction as its effects, and a restart first replays the runs since
-the snapshot. See ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
+A *feed* is a collector's ordered stream of results, and a *cursor* is a position in it. The merger always takes the
+entry with the earliest ``received_at``. If a feed has nothing buffered, the merger waits up to :data:`HOLD_SECONDS` in
+case that feed delivers an earlier entry. It does not wait for a feed that is down, so evaluation continues.
+
+The order therefore depends on network timing, and must be recorded to be reproducible. The order A1 A2 B1 is journaled
+as two :class:`FeedRun` records: "feed A up to cursor 2" and "feed B up to cursor 1". They are stored in the same
+transaction as the entries' effects. After a restart, the merger first replays the runs recorded since the last
+snapshot. See ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
 """
 
 from collections import deque
@@ -31,7 +35,10 @@ class FeedRun:
 
 @dataclass(slots=True)
 class _FeedBuffer:
-    """One feed's buffered entries. ``position`` and ``received_at`` belong to the last entry that was merged."""
+    """One feed's entries that are ``waiting`` to be merged, each with its arrival time.
+
+    ``position`` and ``received_at`` are the cursor and the time of the last entry that was merged.
+    """
 
     name: str
     position: int = 0
@@ -46,7 +53,10 @@ class _FeedBuffer:
 
 
 class FeedMerger:
-    """Produces the merged order, starting after entry ``index``. ``journaled_runs`` are all stored runs."""
+    """The merger of several feeds, which continues after entry ``index`` of the merged order.
+
+    ``journaled_runs`` are all stored runs; those after ``index`` are replayed first.
+    """
 
     def __init__(
         self, feeds: Sequence[str], journaled_runs: Iterable[FeedRun], *, index: int, received_at: float, at: float
@@ -89,7 +99,10 @@ class FeedMerger:
         return not any(source.up for source in self._sources.values())
 
     def skip_to(self, feed: str, oldest: int) -> None:
-        """Continue ``feed`` at ``oldest``, as the requested entries are gone; in a new ledger that may be earlier."""
+        """Continue ``feed`` at the cursor ``oldest``, because the collector no longer has the requested entries.
+
+        The cursor can move backwards if the collector has started over with a new database.
+        """
         source = self._sources[feed]
         source.position = oldest - 1
         source.waiting.clear()
@@ -137,6 +150,7 @@ class FeedMerger:
             self._runs.append(FeedRun(self.index, feed, cursor))
 
     def _next_source(self, at: float) -> _FeedBuffer | None:
+        """Return the feed whose entry comes next, or None if the merger has to wait."""
         if self._runs_to_replay:
             source = self._next_replay_source(at)
             if self._runs_to_replay:

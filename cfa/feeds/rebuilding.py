@@ -1,8 +1,11 @@
-"""Rebuild feed entries from the ledger's five-minute counts, for periods that the feed no longer retains (pure).
+"""Rebuild approximate feed entries from stored counts, for periods that the feed no longer retains (pure).
 
-Failures stored with full details keep their own time and path. Results that were only counted (successes, and customer
-and server failures without details) are spread evenly over their interval in two-second steps. The rebuilt feed
-therefore does not show bursts or host silences within an interval, or exactly when a server began to fail.
+The *feed* is the collector's stream of recent results. The *ledger* is its long-term database, which keeps five-minute
+counts for each *series* (one combination of host, operation, table and so on).
+
+Failures that were stored with full details keep their own time and details. Results that were only counted (successes,
+and customer and server failures without details) are spread evenly over their interval in two-second steps. The rebuilt
+feed therefore does not show bursts or host silences within an interval, or exactly when a server began to fail.
 """
 
 from collections import defaultdict
@@ -103,6 +106,7 @@ def _spread_counts(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]
 
 
 def _counts_for_step(counts: _Counts, step: int, phase: int) -> _Counts:
+    """Return one step's portion of the counts, rounded so that the portions of all steps add up exactly."""
     portions = {o: (n * (step + 1) + phase) // _STEPS - (n * step + phase) // _STEPS for o, n in counts.items()}
     return {outcome: n for outcome, n in portions.items() if n}
 

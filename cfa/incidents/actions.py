@@ -1,8 +1,8 @@
 """Define and validate operator actions: acknowledge, note, resolve, mute and end a mute (pure).
 
-A mute is a silence or a maintenance window. An action takes effect after a specific entry of the collector's feed. It
-is stored with that position (:class:`RecordedAction`) in the same transaction as its effects, so a replay after kill -9
-applies it at the same point and produces the same events.
+A *mute* is a silence or a maintenance window. After a crash, the alarm engine replays the collector's *feed* (its
+ordered stream of results), and must apply each action at the same point to produce the same events. Each action is
+therefore stored with its position in the feed (:class:`RecordedAction`), in the same transaction as its effects.
 """
 
 from collections.abc import Mapping
@@ -90,10 +90,10 @@ def validate_action(
         active = sum(at < mute.over_at for mute in mutes.values())
         return ActionRejection("too_many", f"{active} are in force; end some first") if active >= MAX_MUTES else None
     if action.kind == "expire":
-        known = mutes.get(action.subject)
-        if known is None:
+        existing = mutes.get(action.subject)
+        if existing is None:
             return ActionRejection("unknown_silence", f"there is no silence or window {action.subject}")
-        return None if at < known.over_at else ActionRejection("closed", f"{action.subject} is over already")
+        return None if at < existing.over_at else ActionRejection("closed", f"{action.subject} is over already")
     return validate_incident_action(action, incidents.get(action.subject))
 
 

@@ -1,7 +1,7 @@
 """Define the incident record and its change events, as shown to people and served by the API (pure).
 
-An :class:`Incident` is immutable: each change creates a new one with one more timeline entry. Its JSON form is the
-``INCIDENT`` of ``docs/reference/api.md``.
+An :class:`Incident` is immutable: each change creates a new one with one more timeline entry. Its *scope* says where
+the problem is, such as ``{"zone": "az1"}``. Its JSON form is the ``INCIDENT`` of ``docs/reference/api.md``.
 """
 
 from collections.abc import Mapping
@@ -58,9 +58,10 @@ def with_table_alias(scope: Mapping[str, str]) -> dict[str, str]:
 class IncidentEvidence:
     """The observed failures, and how improbable they would be if the objective were met.
 
-    ``share`` is the failure ratio, and ``share_low`` to ``share_high`` its 95 % Jeffreys interval. ``budget_burned`` is
-    the fraction of the 30-day error budget spent since the change point. ``would_happen_once_in_years`` assumes a
-    system that just meets its objective.
+    ``share`` is the failure ratio, and ``share_low`` to ``share_high`` its 95 % Jeffreys interval. ``log_evidence`` is
+    the score of the statistical test, and ``log_threshold`` the score needed for an alarm. ``budget_burned`` is the
+    fraction of the 30-day error budget spent since the failures began. ``would_happen_once_in_years`` assumes a system
+    that just meets its objective.
     """
 
     failures: int = 0
@@ -77,7 +78,7 @@ class IncidentEvidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IncidentObservers:
-    """The canary hosts that saw failures in scope (``bad``), saw only successes (``good``) or are untrusted."""
+    """The canary hosts that saw failures (``bad``), saw only successes (``good``) or are untrusted (``recused``)."""
 
     bad: tuple[str, ...] = ()
     good: tuple[str, ...] = ()
@@ -164,14 +165,19 @@ class TimelineEntry:
 class Incident:
     """One problem with one scope, from its opening to its close.
 
-    Times are UTC epoch seconds on the collector's clock, except ``first_failure_at``, which is the observer's intended
-    start time. ``category`` is ``latency`` for slow responses, ``durability`` when stored data is at risk but nobody is
-    affected yet, and ``fire_drill`` for a test. ``connection`` is set if only ``fresh`` or only ``pooled`` attempts
-    fail. ``fates`` counts what the routers reported about failed requests.
+    Times are UTC epoch seconds on the collector's clock, except ``first_failure_at``, which is when the failed request
+    was meant to be sent. In a reopened incident, times and statistics describe the current episode.
 
-    In a reopened incident, times and statistics describe the current episode and ``earlier`` holds the others, oldest
-    first. ``children`` were folded into this incident, and ``folded_into`` names the one that absorbed it. ``muted_by``
-    lists the silences, maintenance windows and other incidents that account for it.
+    * ``category``: ``latency`` means slow responses, ``durability`` that stored data is at risk but nobody is affected
+      yet, and ``fire_drill`` a test.
+    * ``fates``: the failed requests, counted by what the routers reported about them.
+    * ``connection``: set if only ``fresh`` or only ``pooled`` connections fail.
+    * ``side``: whether the clients, the servers or both see the failure.
+    * ``witnesses``: the canary hosts that do and do not see it.
+    * ``muted_by``: the silences, maintenance windows and other incidents that suppress its notifications.
+    * ``children``: the incidents that were merged ("folded") into this one.
+    * ``folded_into``: the incident that this one was merged into.
+    * ``earlier``: the previous episodes, oldest first.
     """
 
     id: str

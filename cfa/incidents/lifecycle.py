@@ -106,7 +106,10 @@ SEVERITIES: MappingProxyType[AlarmSignal, Severity] = MappingProxyType(
 
 
 def transition(state: AlarmState, signal: AlarmSignal, *, paged: bool) -> Transition:
-    """Look up a transition. An incident that has already ``paged`` does not page again; others send no updates."""
+    """Look up a transition, and adjust its notifications to whether the incident has ``paged``.
+
+    An incident that has paged does not page again. An incident that has not paged sends no update or resolve.
+    """
     result = TRANSITIONS.get((state, signal), Transition(state))
     if paged and signal is AlarmSignal.PAGE and state is AlarmState.ALARM:
         return Transition(state)

@@ -1,4 +1,7 @@
-"""Keep the open and recently closed incidents of the simple rule detectors, turning detections into events (pure)."""
+"""Keep the open and recently closed incidents of the simple rule detectors, turning detections into events (pure).
+
+A *detection* is a detector's report that a problem has begun, changed or ended, such as an expiring certificate.
+"""
 
 from typing import Any
 

@@ -6,14 +6,18 @@ from cfa.incidents.incident import Incident
 
 NO_LONGER_WATCHED = "no_longer_watched"
 IN_FLIGHT_SECONDS = 3.0
-"""The time for in-flight results to arrive after a removal. A later failure shows that it is still being probed."""
+"""The time for in-flight results to arrive after a removal.
+
+A failure that begins later than this shows that the service or endpoint is still being probed.
+"""
 
 
 def is_removed(incident: Incident, full_scope: Mapping[str, str], removed: Mapping[str, float], at: float) -> bool:
-    """Return whether the incident's subject has been removed; ``removed`` maps ``key=name`` to the removal time.
+    """Return whether the service or endpoint that an incident is about has been removed.
 
-    ``full_scope`` is the incident's scope plus the scopes that contain it. A zone or region incident counts as removed
-    once all of its failed endpoints are.
+    ``removed`` maps names such as ``service=shop`` to the time of removal. ``full_scope`` is the incident's scope plus
+    the scopes that contain it, such as an endpoint's service. A zone or region incident counts as removed once all of
+    its failed endpoints are.
     """
 
     def was_removed(name: str) -> bool:

@@ -1,8 +1,11 @@
 """Define silences and maintenance windows (together "mutes"), and decide which incidents they cover (pure).
 
-A mute covers an incident only if the incident's *entire* scope lies inside the muted one. ``zone=az1`` covers zone az1,
-endpoint fips in az1 and a router in az1, but not the region or endpoint fips in all zones. A mute suppresses only
-notifications: measuring, evidence and recording continue, and an incident that outgrows it notifies at once.
+A *scope* says where something applies, such as ``zone=az1``. A mute covers an incident only if the incident's entire
+scope lies inside the mute's. ``zone=az1`` covers zone az1, endpoint fips in az1 and a router in az1, but not the region
+or endpoint fips in all zones.
+
+A mute suppresses only notifications; measuring and recording continue. An incident that spreads beyond the muted scope
+notifies at once.
 """
 
 from collections.abc import Mapping
@@ -52,10 +55,11 @@ KEPT_AFTER_SECONDS = 86_400.0
 class Mute:
     """A silence or a maintenance window, active during ``[starts_at, ends_at)`` unless it is ended early.
 
-    ``scope`` maps scope keys to shell patterns (``*``, ``?``); an empty one matches everything. ``operations`` limits
-    it to incidents that affect only these (``read``, ``write``), and ``severity`` is the highest severity muted.
-    ``exclusion`` is the number of the ledger exclusion created with a maintenance window. With ``repeat``, the span is
-    the first window, which recurs at the same local time in ``time_zone`` until the mute is ended.
+    ``scope`` maps scope keys to shell patterns (``*``, ``?``); an empty scope matches everything. ``operations`` limits
+    the mute to incidents that affect only these operations (``read``, ``write``). ``severity`` is the highest severity
+    muted. A maintenance window can also leave its period out of the availability numbers; ``exclusion`` is the number
+    of that record in the collector. With ``repeat``, the start and end describe the first window, which recurs at the
+    same local time in ``time_zone`` until the mute is ended.
     """
 
     id: str
@@ -87,7 +91,7 @@ class Mute:
         return replace(self, starts_at=start, ends_at=start + seconds)
 
     def is_planned(self, at: float) -> bool:
-        """Return whether it has a future window, which must not move when the clock is corrected."""
+        """Return whether the mute starts in the future or repeats; its times then stay put when the clock is corrected."""
         return self.starts_at > at or self.over_at == inf
 
     def is_active(self, at: float) -> bool:

@@ -1,8 +1,9 @@
 """Decide which incident events notify people, applying mutes and operator actions (pure).
 
-Every event from the detectors passes through triage before delivery. Triage holds the mutes (silences and maintenance
-windows). For each incident it tracks acknowledgements, notes, whether people were paged, and whether a mute is holding
-back a page. Its state depends only on the feed entries and journaled actions, in order.
+Every event from the detectors passes through triage before delivery. A *mute* is a silence or a maintenance window; it
+holds back the pages of the incidents that it covers. For each incident, triage tracks acknowledgements, notes, whether
+people were paged, and whether a page is being held back. Its state depends only on the order of the results and
+operator actions, so a replay reproduces it.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -32,11 +33,15 @@ class ManualClose:
 
 @dataclass(slots=True, kw_only=True)
 class TriagedIncident:
-    """The triage state of one incident; ``incident`` is the detector's latest version, without operator additions.
+    """The triage state of one incident.
 
-    ``wants`` means that it deserves a page, and ``told`` that people were paged and it is not resolved yet. ``hushed``
-    holds the times of pages that a mute held back, ``entries`` the timeline entries added by triage, and ``signatures``
-    the manual closes.
+    * ``incident``: the detector's latest version, without anything that operators added.
+    * ``wants``: true if the incident deserves a page, even if a mute holds that page back.
+    * ``told``: true if people were paged and the incident is not resolved yet.
+    * ``told_at``: when people were paged.
+    * ``hushed``: the times of pages that a mute held back.
+    * ``entries``: the timeline entries added by triage.
+    * ``signatures``: the records of operators closing the incident by hand.
     """
 
     incident: Incident
@@ -79,12 +84,15 @@ class TriagedIncident:
 class Triage:
     """The mutes and the triage state of every known incident.
 
-    ``expand_scope`` adds the enclosing scopes to a scope. ``explained`` returns the ids of other incidents that have
-    paged and that account for a given incident at a given time; these mute it too.
+    ``expand_scope`` adds the enclosing scopes to a scope, such as a router's zone. ``explaining_incidents`` takes an
+    incident and a time, and returns the ids of other incidents that have already paged for the same failures. Such
+    incidents hold back its page just as a mute does.
     """
 
-    def __init__(self, expand_scope: ScopeExpander, explained: ExplainingIncidents = lambda _, __: ()) -> None:
-        self._expand_scope, self._explained = expand_scope, explained
+    def __init__(
+        self, expand_scope: ScopeExpander, explaining_incidents: ExplainingIncidents = lambda _, __: ()
+    ) -> None:
+        self._expand_scope, self._explained = expand_scope, explaining_incidents
         self.applied = 0
         """The sequence number of the last action applied."""
         self.mutes: dict[str, Mute] = {}
@@ -93,7 +101,7 @@ class Triage:
     # --- Events from the detectors ---
 
     def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
-        """Return the events with mutes applied, followed by those for mutes that began, ended or no longer cover."""
+        """Return the events with mutes applied, followed by events for incidents that became muted or unmuted."""
         processed = [self._process_event(event) for event in events]
         return [*processed, *self.recheck_mutes(at)]
 
@@ -117,7 +125,11 @@ class Triage:
         return replace(event, incident=triaged.view(incident), event=name, notify=notify)
 
     def _choose_notification(self, triaged: TriagedIncident, event: IncidentEvent) -> tuple[EventName, Notify | None]:
-        """Return the event name and notification: page unless muted, update if paged and unmuted, resolve if paged."""
+        """Return the event's name and the notification to send.
+
+        A page is sent unless the incident is muted. An update is sent only if people were paged and the incident is not
+        muted. A resolve is sent whenever people were paged.
+        """
         muted = bool(triaged.muted_by)
         if event.notify == "trigger":
             triaged.wants = True
@@ -185,7 +197,10 @@ class Triage:
         return "maintenance_ended" if all(m.kind == "maintenance" for m in mutes) else "silence_ended"
 
     def _find_muting_ids(self, triaged: TriagedIncident, at: float) -> tuple[str, ...]:
-        """Return the ids of the active mutes that cover an incident and, unless it has paged, of incidents that do."""
+        """Return the ids of everything that mutes an incident.
+
+        These are the active mutes that cover it and, if it has not paged yet, the other incidents that explain it.
+        """
         incident = triaged.incident
         others = () if triaged.told else self._explained(incident, at)
         mutes = self.active_mutes(at)
@@ -240,8 +255,8 @@ class Triage:
     def record_manual_close(self, action: OperatorAction, at: float) -> None:
         """Record who resolved an incident by hand, to show in the timeline's closing entry."""
         if action.subject in self.incidents:
-            signature = ManualClose(at=at, by=action.by, note=action.text or None)
-            self.incidents[action.subject].signatures.append(signature)
+            manual_close = ManualClose(at=at, by=action.by, note=action.text or None)
+            self.incidents[action.subject].signatures.append(manual_close)
 
     def _build_event(
         self, triaged: TriagedIncident, event: EventName, at: float, reason: str, notify: Notify | None = None

@@ -1,10 +1,17 @@
 """Buffer the canary attempts of the last few minutes as rows of a NumPy array (pure).
 
 The canary detector reads these rows to locate a failure, to choose its severity and to decide that it is over. A row
-counts the attempts made at one time on one path; ``place`` is that path's index in :mod:`cfa.statistics.cube`. ``at``
-is when the canary intended to send the request, and ``received`` is when the collector got the result. ``confirm``
-marks extra probes sent because another zone's probe had failed: they count as evidence, but not towards availability,
-budgets or windows. Rows from untrusted hosts are kept too; readers filter them out.
+counts the attempts made at one time on one *path*, which is one combination of canary host, endpoint, operation, router
+and so on. Rows from untrusted hosts are kept too; readers filter them out. The columns are:
+
+* ``sequence``: the row's number, in order of arrival.
+* ``at``: when the canary intended to send the request.
+* ``received``: when the collector got the result.
+* ``place``: the path's index in :attr:`cfa.statistics.cube.Cube.paths`.
+* ``good``, ``bad``, ``excluded``: the attempts that succeeded, failed, or count as neither (such as throttled ones).
+* ``wrong``: the bad attempts that got a wrong answer.
+* ``confirm``: true for extra probes sent because another zone's probe had failed. They count as evidence of a failure,
+  but not towards availability, budgets or windows.
 """
 
 from bisect import bisect_left
@@ -37,7 +44,11 @@ Rows = NDArray[np.void]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailedAttempt:
-    """The details of one failed attempt, for use in incidents; ``sequence`` identifies its row."""
+    """The details of one failed attempt, for use in incidents.
+
+    ``sequence`` identifies its row, and ``place`` is its path's index. For a check, ``asked`` is the request that was
+    sent.
+    """
 
     sequence: int
     at: float

@@ -1,8 +1,8 @@
-"""Evaluate the classic multi-window burn-rate rules, an optional addition to the sequential detector (pure).
+"""Evaluate the classic multi-window burn-rate rules, an optional extra way to raise an alarm (pure).
 
-A rule is met while the error budget burns at least the rule's multiple of the allowed rate over both its long and its
-short window. A window without observations meets no rule. ``docs/internals/alarms.md`` describes their cost in false
-pages.
+The burn rate is the failure ratio divided by the ratio that the objective allows. A rule is met while the burn rate
+reaches the rule's limit over both its long and its short window. A window without observations meets no rule.
+``docs/internals/alarms.md`` describes the cost of these rules in false pages.
 """
 
 from collections.abc import Sequence
@@ -17,7 +17,11 @@ from cfa.statistics.windows import BAD, GOOD, RollingWindows
 def burn_rate_severities(
     windows: RollingWindows, allowed: NDArray[np.float64], rules: Sequence[Rule]
 ) -> NDArray[np.int8]:
-    """Return a ``[node, side]`` array: 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere."""
+    """Return 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere.
+
+    The result has a row for each scope (such as a zone or an endpoint) and a column each for reads and writes.
+    ``allowed`` holds each scope's allowed failure ratio.
+    """
     levels = np.zeros((len(allowed), 2), np.int8)
     for rule in rules:
         met = _exceeds_burn_rate(windows, allowed, rule.long_seconds, rule.burn_rate)

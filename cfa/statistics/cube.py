@@ -1,12 +1,17 @@
 """Index every scope for which availability is tracked, and map each canary attempt to its scopes (pure).
 
-This index is called the cube. A *node* is one scope, given as a family and its values, such as ``("zone_endpoint",
-("az1", "fips"))``. A *path* is the combination of all dimensions of an attempt (host, endpoint, router and so on).
-Paths recur, so each gets an integer index, called its *place*, and its nodes are computed once.
+A *scope* is a part of the system, such as a zone or an endpoint. One attempt counts towards many scopes. A read sent to
+the endpoint fips through router r1 in zone az1 counts towards the region, az1, fips, "fips in az1", r1 and more. The
+index of all scopes is called the *cube*.
 
-Zones appear in two separate ways. The ``zone`` node (and zone × endpoint) holds attempts that went through a router or
-storage node in that zone. The ``observer_zone`` node holds attempts made by canaries in that zone, as the status matrix
-does.
+In the code a scope is a ``Node``: its kind and its values, such as ``("zone_endpoint", ("az1", "fips"))``. Only the
+kind ``"node"`` and the field ``AttemptPath.node`` mean a storage node.
+
+An attempt's *path* is the combination of its host, endpoint, router and so on. The same paths recur, so each gets an
+integer index, and its scopes are computed only once. Other modules store this index under the name ``place``.
+
+There are two kinds of zone scope. ``zone`` holds the attempts that went through a router or storage node in that zone.
+``observer_zone`` holds the attempts made by canaries in that zone.
 """
 
 from collections.abc import Mapping
@@ -24,10 +29,10 @@ SIDES = ("read", "write")
 """The names of index 0 and 1 on every array's side axis."""
 
 MAX_NODES_PER_PATH = 18
-"""The most nodes that a path belongs to: one per family, plus a second zone, zone × endpoint and zone × service."""
+"""The most scopes that a path belongs to: one per kind, plus a second zone, zone × endpoint and zone × service."""
 
 EXTRA_NODES_FOR_VIA = 3
-"""The extra nodes of a path whose endpoint is reached via another: that endpoint and two zone × endpoint nodes."""
+"""The extra scopes of a path whose endpoint is reached via another: that endpoint and two zone × endpoint scopes."""
 
 MULTI_PARTITION_OPERATIONS = frozenset({OperationClass.BATCH, OperationClass.TRANSACTION})
 """Operations that touch several partitions at once, and so fail if any of them does."""
@@ -61,27 +66,29 @@ class AttemptPath(NamedTuple):
 
 def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
     """Return the path of a series, or of one of its individually reported failures, which may have more detail."""
-    s, f = series, failure
-    source = f if f is not None else s
-    version = source.software_version or s.software_version
+    source = failure if failure is not None else series
+    version = source.software_version or series.software_version
     return AttemptPath(
-        s.host,
-        s.zone,
+        series.host,
+        series.zone,
         source.endpoint,
         str(source.connection or Connection.FRESH),
         str(source.operation),
         source.table,
-        source.partition or s.partition,
-        source.router or s.router,
-        source.router_zone or s.router_zone,
-        source.node or s.node,
-        source.node_zone or s.node_zone,
+        source.partition or series.partition,
+        source.router or series.router,
+        source.router_zone or series.router_zone,
+        source.node or series.node,
+        source.node_zone or series.node_zone,
         None if version and version.startswith(HEADER_VERSION_PREFIX) else version,
     )
 
 
 def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Node]:
-    """Return the nodes that an attempt on ``path`` belongs to."""
+    """Return the scopes that an attempt on ``path`` belongs to.
+
+    ``via`` maps an endpoint to another endpoint through which it is reached; the attempt counts towards both.
+    """
     zones = sorted({z for z in (path.router_zone, path.node_zone) if z})
     nodes: list[Node] = [("region", (region,)), ("operation", (path.operation,))]
     nodes += [("zone", (zone,)) for zone in zones]
@@ -104,26 +111,28 @@ def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Nod
 
 
 def scope_of(node: Node) -> dict[str, str]:
-    """Return a node's scope as a dict with the keys of ``docs/reference/api.md``.
+    """Return a scope as a dict with the keys of ``docs/reference/api.md``.
 
     The ``operation`` key is used only in the availability view.
     """
-    family, values = node
-    if family == "zone_endpoint":
+    kind, values = node
+    if kind == "zone_endpoint":
         return {"zone": values[0], "endpoint": values[1]}
-    if family == "zone_service":
+    if kind == "zone_service":
         return {"zone": values[0], "service": values[1]}
-    if family == "partition":
+    if kind == "partition":
         return {"table": values[0], "partition": values[1]}
-    if family == "path":
+    if kind == "path":
         return {"from": values[0], "node": values[1]}
-    return {family: values[0]}
+    return {kind: values[0]}
 
 
 class Cube:
-    """The registry of nodes and paths. Indices are assigned in order of appearance, so a replay reproduces them.
+    """The registry of scopes (``nodes``) and paths.
 
-    ``membership``, ``side``, ``fresh`` (new connection) and the other arrays are indexed by place.
+    Indices are assigned in order of appearance, so a replay reproduces them. The arrays are indexed by path.
+    ``membership`` lists each path's scopes, padded with ``NO_NODE``. ``observer`` is its canary host, ``side`` tells
+    reads from writes, and ``fresh`` is true if it opens a new connection.
     """
 
     def __init__(self, region: str, via: Mapping[str, str] | None = None) -> None:
@@ -143,12 +152,12 @@ class Cube:
         """True for paths whose requests touch several partitions, with no single one known to be at fault."""
 
     def path_index(self, path: AttemptPath) -> int:
-        """Return the index (place) of a path, registering it if it is new."""
+        """Return the index of a path, registering it if it is new."""
         index = self._place_index.get(path)
         return self._register_path(path) if index is None else index
 
     def node_index(self, node: Node) -> int:
-        """Return the index of a node, or :data:`NO_NODE` if it is unknown."""
+        """Return the index of a scope, or :data:`NO_NODE` if it is unknown."""
         return self._node_index.get(node, NO_NODE)
 
     def _register_node(self, node: Node) -> int:
@@ -184,7 +193,7 @@ class Cube:
         self.multi_partition = np.concatenate([self.multi_partition, np.zeros(extra, np.bool_)])
 
     def node_mask(self, node: int, places: NDArray[np.int32]) -> NDArray[np.bool_]:
-        """Return a boolean mask of the ``places`` that belong to ``node``."""
+        """Return a boolean mask of the given paths that belong to the scope ``node``."""
         repeated = len(places) > len(self.paths)  # then it is cheaper to check each known path once
         members = self.membership[: len(self.paths)] if repeated else self.membership.take(places, axis=0)
         mask = np.zeros(len(members), np.bool_)
@@ -192,15 +201,15 @@ class Cube:
         return mask.take(places) if repeated else mask
 
     def state(self) -> dict[str, object]:
-        """Return the nodes and paths in index order, to store in a snapshot."""
+        """Return the scopes and paths in index order, to store in a snapshot."""
         return {
-            "nodes": [[family, list(values)] for family, values in self.nodes],
+            "nodes": [[kind, list(values)] for kind, values in self.nodes],
             "paths": [list(p) for p in self.paths],
         }
 
     def load(self, nodes: list[tuple[str, list[str]]], paths: list[list[str | None]]) -> None:
-        """Register the nodes and paths returned by :meth:`state`, keeping those already known."""
-        for family, values in nodes:
-            self._register_node((family, tuple(values)))
+        """Register the scopes and paths returned by :meth:`state`, keeping those already known."""
+        for kind, values in nodes:
+            self._register_node((kind, tuple(values)))
         for path in paths:
             self.path_index(AttemptPath(*path))  # type: ignore[arg-type]  # as written by state()

@@ -1,17 +1,23 @@
-"""Test sequentially whether canary probes fail more often than the objective allows (pure).
+"""Accumulate statistical evidence that canary probes fail more often than the objective allows (pure).
 
-Each cube node (a scope such as a zone or an endpoint) has a mixture Shiryaev–Roberts detector for each side (read,
-write). p0 is the allowed failure ratio. Each alternative ratio p_k has a state ``R_k ← (1 + R_k) · likelihood ratio``,
-and the evidence M is the mean of these states. While attempts fail with conditional probability at most p0, E[M] is at
-most the number of updates, so M reaches a threshold A at most once in A updates on average (Shin, Ramdas & Rinaldo,
-"E-detectors").
+Every *scope* (such as a zone or an endpoint) keeps one running score for reads and one for writes. A failure multiplies
+the score, and a success shrinks it. Suppose that the objective allows 0.01 % of probes to fail, and we suspect that 10
+% do. A failure is 1,000 times likelier under the suspicion, so it multiplies the score by 1,000; a success multiplies
+it by about 0.9. An alarm needs the score to reach a threshold, which is chosen to give a set number of false pages per
+year.
 
-The test tolerates bursts. A failure directly after a failure of the same host, or of the same series (host and probe),
-may have any probability up to c, and multiplies the state by at most max(p_k, c)/c. Hosts are assumed to fail
-independently unless ``shared`` is set.
+Formally this is a mixture Shiryaev–Roberts detector. p0 is the allowed failure ratio. Each suspected ratio p_k (an
+*alternative*) has a score ``R_k ← (1 + R_k) · likelihood ratio``, and the *evidence* M is the mean of these scores.
+While attempts fail with conditional probability at most p0, E[M] is at most the number of updates. M therefore reaches
+a threshold A at most once in A updates on average (Shin, Ramdas & Rinaldo, "E-detectors").
 
-A CUSUM path for each alternative estimates when the change began and counts the attempts since. When many nodes fail
-together, :func:`shared_threshold` lowers the threshold for each.
+Short bursts of failures are normal, so a failure that directly follows another of the same host or the same probe
+counts for less. It may have any probability up to a constant c, and multiplies the score by at most max(p_k, c)/c.
+Hosts are assumed to fail independently unless ``shared`` is set.
+
+Each alternative also has a *CUSUM path*: the running sum of its log likelihood ratios, floored at zero. The time at
+which that sum last left zero estimates when the failures began. In the code, ``node`` is the index of a scope and
+``side`` is read or write.
 """
 
 from collections.abc import Sequence
@@ -29,10 +35,13 @@ SeriesKey = tuple[str, ...]
 """A canary host and its probe (endpoint, connection, operation, table); bursts are tracked per series."""
 
 CEILING = 1e280
-"""The cap on detector states (ln = 645). Capping is safe: lowering a state never makes an alarm more likely."""
+"""The cap on the scores (ln = 645). Capping is safe: lowering a score never makes an alarm more likely."""
 
 MAX_LATE_SUCCESSES = 3
-"""The most successes from the second in which a change began, reported after its failures, assumed to precede it."""
+"""The most successes that are assumed to precede an outage although they were reported after its first failures.
+
+This applies only to successes from the second in which the outage began.
+"""
 
 RATE_SECONDS = 600.0
 """The time constant of the moving average of updates per second."""
@@ -44,12 +53,13 @@ def alternatives(allowed: float) -> list[float]:
 
 
 def shared_threshold(log_evidence: Floats, log_threshold: float) -> float:
-    """Return the lowered log threshold for nodes that fail together.
+    """Return the log threshold, lowered if several scopes have high evidence at the same time.
 
-    The result is ``ln A − ln k`` for the largest k whose k-th largest M is at least A / k. This is the e-d-BH rule
-    (Dandapanthula & Ramdas 2025, arXiv 2501.04130), which holds under any dependence between nodes. M_(k) ≥ A / k
-    implies ΣM ≥ A, and ΣM grows by at most one per node update, so a system that meets its objective still alarms at
-    most once in A updates. While k nodes really fail, the guarantee bounds the *fraction* of reports that are false.
+    If k scopes each have evidence of at least A / k, the threshold becomes A / k, for the largest such k. This is the
+    e-d-BH rule (Dandapanthula & Ramdas 2025, arXiv 2501.04130), which holds under any dependence between scopes. The
+    evidence of those k scopes sums to at least A, and the expected sum grows by at most one per update. A system that
+    meets its objective therefore still alarms at most once in A updates. While k scopes really fail, the guarantee
+    bounds the *fraction* of reports that are false.
     """
     high = log_evidence[log_evidence >= log_threshold - log(max(1, log_evidence.size))]
     descending = np.sort(high)[::-1]
@@ -58,7 +68,12 @@ def shared_threshold(log_evidence: Floats, log_threshold: float) -> float:
 
 
 class SequentialTest:
-    """The detector states of all nodes and sides, with one array row per cube node."""
+    """The scores of all scopes, in arrays indexed by scope, side and alternative.
+
+    ``_r`` holds the scores R_k, and ``_path`` the CUSUM paths. ``_since`` holds the time at which each path left zero,
+    and the failures and successes since. ``_failed`` is true, per host, if that host's latest attempt in the scope
+    failed. ``failing`` maps each series whose latest attempt failed to the time of that failure.
+    """
 
     def __init__(self, clustering: float = CLUSTERING, *, shared: bool = False) -> None:
         """Start empty. ``clustering`` is c; with ``shared``, a failure after *any* host's is part of a burst."""
@@ -78,7 +93,7 @@ class SequentialTest:
         self._compute_likelihood_ratios()
 
     def reserve(self, allowed: Sequence[float]) -> None:
-        """Add rows for new nodes; ``allowed`` holds the p0 of all nodes, old and new."""
+        """Add rows for new scopes; ``allowed`` holds the p0 of all scopes, old and new."""
         new = list(allowed[self.size :])
         if not new:
             return
@@ -93,7 +108,7 @@ class SequentialTest:
         self._compute_likelihood_ratios()
 
     def update_allowed(self, allowed: Sequence[float]) -> None:
-        """Update the p0 of known nodes and reset those that changed: evidence against the old p0 no longer applies."""
+        """Update the p0 of known scopes and reset those that changed: evidence against the old p0 no longer applies."""
         current = np.array(allowed[: self.size])
         changed = current != self._p0
         if changed.any():
@@ -103,6 +118,7 @@ class SequentialTest:
             self._compute_likelihood_ratios()
 
     def _compute_likelihood_ratios(self) -> None:
+        """Precompute the factors by which a failure or a success multiplies the scores, inside and outside a burst."""
         p0 = self._p0[:, None]
         self._first = self._pk / p0 if self.size else self._pk
         self._again = np.maximum(self._pk, self.c) / self.c
@@ -130,9 +146,9 @@ class SequentialTest:
     def add_failures(
         self, nodes: NDArray[np.int32], side: int, host: int, count: int, at: Any, *, again: bool = False
     ) -> None:
-        """Update each of ``nodes`` with ``count`` consecutive failures from one host.
+        """Update each scope in ``nodes`` with ``count`` consecutive failures from one host.
 
-        ``again`` means that the series' previous attempt failed too. ``at`` is a single time or one per node.
+        ``again`` means that the series' previous attempt failed too. ``at`` is a single time or one per scope.
         """
         rows, failed = 2 * nodes + side, _by_row(self._failed)
         flags, burst_factor = failed.take(rows, axis=0), self._again.take(nodes, axis=0)
@@ -150,7 +166,7 @@ class SequentialTest:
     def add_successes(
         self, counts: NDArray[np.int64], host: int, at: Any, *, requested_at: float | None = None
     ) -> None:
-        """Update all nodes with ``counts[node, side]`` successes from one host, in closed form.
+        """Update all scopes with ``counts[node, side]`` successes from one host, in closed form.
 
         ``at`` is a single time or ``at[node, side]``. ``requested_at`` is the second in which the requests were sent.
         Failures are reported at once but successes only when their second is over, so a few successes from the second
@@ -175,14 +191,18 @@ class SequentialTest:
         if not path.any():  # steady state: no CUSUM path can fall and no success is late
             return
         if requested_at is not None and (late := self._late_mask(rows, path, n, requested_at)).any():
-            # Late successes scale only the part of R that predates the change. That part is estimated as q/(1 − q),
-            # which is a fraction q of R.
+            # A late success happened before the failures began, so it shrinks only the part of the score from before
+            # then. With q as the success factor, that part is estimated as q/(1 − q), which accounts for a fraction q
+            # of the score.
             states[rows] = np.where(late, before * (1 - good + good ** (n + 1)), states[rows])
             n = np.where(late, 0, n)
         self._update_cusum(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
 
     def _late_mask(self, rows: Any, path: Floats, n: Floats, requested_at: float) -> NDArray[np.bool_]:
-        """Mark the alternatives with p_k ≥ c whose change began in or after these ``n`` successes' second."""
+        """Return a mask of the alternatives for which these ``n`` successes are assumed to precede the failures.
+
+        That holds if p_k ≥ c, the successes are few, and the failures began in or after the successes' second.
+        """
         began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, 0]) >= requested_at
         return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= MAX_LATE_SUCCESSES))
 
@@ -198,17 +218,17 @@ class SequentialTest:
         paths[rows], dates[rows] = path, since
 
     def log_evidence(self) -> Floats:
-        """Return ln M as a ``[node, side]`` array."""
+        """Return the logarithm of the evidence M as a ``[node, side]`` array."""
         return np.log(np.maximum(self._r.mean(axis=2), 1e-300)) if self.size else np.zeros((0, 2))
 
     def change_point(self, node: int, side: int) -> tuple[float, int, int]:
-        """Return the estimated start of the change, and the failures and successes since, by the best CUSUM path."""
+        """Return when the failures probably began, and the failures and successes since, by the highest CUSUM path."""
         k = int(np.argmax(self._path[node, side]))
         at, bad, good = self._since[node, side, k]
         return float(at), int(bad), int(good)
 
     def reset(self, keep: NDArray[np.bool_]) -> None:
-        """Clear the evidence of all nodes except ``keep``. This is always safe, because it only lowers states.
+        """Clear the evidence of all scopes except ``keep``. This is always safe, because it only lowers scores.
 
         The record of which hosts failed last is kept, since the next failure may belong to the same burst.
         """
@@ -217,7 +237,7 @@ class SequentialTest:
         self._since[~keep] = 0
 
     def record_updates(self, updates: int, at: float) -> None:
-        """Add to the moving average of updates per second over all nodes, which determines the threshold."""
+        """Add to the moving average of updates per second over all scopes, which determines the threshold."""
         if self._rated_at is None:
             self._rated_at = at
         elapsed = max(0.0, at - self._rated_at)
@@ -226,16 +246,16 @@ class SequentialTest:
         self._rated_at = at
 
     def updates_per_year(self) -> float:
-        """Return the measured updates per year, but at least one a second per node and side.
+        """Return the measured updates per year, but at least one a second per scope and side.
 
         The floor keeps a quiet start from lowering the threshold.
         """
         return SECONDS_PER_YEAR * max(self._updates_per_second, 2.0 * self.size, 1.0)
 
     def log_threshold(self, false_pages_per_year: float) -> float:
-        """Return ln A, where A = updates of all nodes per year / allowed false pages per year.
+        """Return the log of the threshold A = updates of all scopes per year / allowed false pages per year.
 
-        Over t updates, the alarm probabilities of all nodes then sum to at most t/A.
+        Over t updates, the alarm probabilities of all scopes then sum to at most t/A.
         """
         return log(self.updates_per_year() / false_pages_per_year)
 

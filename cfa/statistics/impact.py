@@ -1,10 +1,14 @@
-"""Decide whether a failure deserves a page, a ticket or only a watch, from its evidence and its impact (pure).
+"""Decide whether a failure deserves a page, a ticket or only a record ("watch") (pure).
 
-A page must pass two gates: evidence (the failures are not chance) and materiality (they cannot wait). A failure cannot
-wait if, by the time the on-call engineer acts, it will have burned 2 % of the 30-day error budget, the SRE workbook's
-paging level. The estimate adds the budget burned so far to what will burn during the response at the current failure
-ratio. At an objective of 99.99 %, 1 % failing gets there in under five minutes and 10 % at once. The worst ten seconds
-are ignored, because a fail-over heals itself and is not a trend.
+A page needs both *evidence*, meaning that the failures are not chance, and *materiality*, meaning that they cannot
+wait. Evidence alone gives a ticket, and materiality alone gives a watch. The decision is made for one *scope*, such as
+a zone or an endpoint.
+
+A failure cannot wait if a high ratio of attempts keeps failing. Nor can it wait if it will have burned 2 % of the
+30-day error budget (the SRE workbook's paging level) by the time the on-call engineer acts. That estimate adds the
+budget burned so far to what will burn during the response at the current failure ratio. At an objective of 99.99 %, a
+failure ratio of 1 % qualifies in under five minutes, and 10 % at once. The worst ten seconds are ignored, because a
+leader fail-over heals itself and is not a trend.
 """
 
 from dataclasses import dataclass
@@ -26,7 +30,7 @@ from cfa.incidents.incident import SEVERITY_ORDER, Severity
 from cfa.statistics.objective import jeffreys_interval
 
 RESULTS_COMPLETE_SECONDS = 3.5
-"""An attempt's deadline plus one batch plus a margin: older seconds are unlikely to get another failure."""
+"""The age after which a second is unlikely to get another failure: an attempt's deadline, one batch and a margin."""
 
 FAIL_OVER_SECONDS = 5.0
 """The gap after which a failure counts as a new one; a leader fail-over takes 3-5 s [lease]."""
@@ -99,7 +103,10 @@ def latest_failure_run(
 
 
 def _extend_settled(goods: list[int], bads: list[int], until: int, last: int) -> int:
-    """Extend ``until`` over later seconds that already have as many failures as the last settled one had attempts."""
+    """Extend the settled seconds, which end at ``until``, over later seconds in which everything evidently failed.
+
+    Such a second already has as many failures as the last settled second had attempts, so no successes are expected.
+    """
     full = goods[until] + bads[until]
     while full and until < last and bads[until + 1] >= full:
         until += 1
@@ -107,6 +114,7 @@ def _extend_settled(goods: list[int], bads: list[int], until: int, last: int) ->
 
 
 def _find_run_start(goods: list[int], bads: list[int], last: int) -> int:
+    """Return the second in which the run of failures ending at ``last`` began; enough successes end a run."""
     first, quiet = last, 0
     for i in range(last - 1, -1, -1):
         if bads[i]:
@@ -136,9 +144,13 @@ class SeverityDecision:
 class SeverityInputs:
     """The measurements of a failing scope from which its severity is decided.
 
-    ``gates`` holds the materiality thresholds, ``span`` the seconds from the first to the last failure, and ``wrong``
-    the number of wrong answers. ``burned`` comes from :func:`budget_burned` and ``foreseen`` from
-    :func:`projected_budget_burn`.
+    * ``kind``: the kind of scope, such as ``zone``.
+    * ``gates``: the thresholds for materiality.
+    * ``run``: the latest stretch of failures.
+    * ``span``: the seconds from the first failure to the last.
+    * ``burned``, ``projected_burn``: the fraction of the error budget spent so far, and by the time someone acts.
+    * ``burn_rule``: the severity of a burn-rate rule that is met, if any.
+    * ``wrong``, ``wrong_hosts``: the number of wrong answers, and of canary hosts that got one.
     """
 
     kind: str
@@ -177,7 +189,8 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     if inputs.wrong >= WRONG_ANSWERS_PAGE or inputs.wrong_hosts > 1:
         return SeverityDecision(severity="page" if kind.pages else "ticket", reason="wrong_answers")
     run = inputs.run
-    # Two crashed nodes in one zone look like a zone failure, but their groups still elect new leaders.
+    # Two crashed storage nodes in one zone look like a zone failure. Their replication groups will still elect new
+    # leaders, so wait as long as for a storage node.
     gates, duration_kind = inputs.gates, KINDS["node"] if inputs.kind == "zone" and inputs.by_nodes else kind
     sustained = gates.sustained(duration_kind, inputs.allowed)
     sustained_failure = run is not None and not run.ended and run.fails_at_least(gates.share) and run.span >= sustained
@@ -220,8 +233,9 @@ The others (router, node, partition, version) are measured by their cost to the 
 class FailureTrend:
     """The counts of an ongoing failure since its first failed attempt, used to project the budget burn.
 
-    ``tail`` is the successes since the last failure, and ``worst`` the failures in the worst :data:`IGNORED_BURST_SECONDS`.
-    ``part`` is the scope's fraction of all attempts that the budget covers.
+    ``tail`` is the successes since the last failure, and ``worst`` the failures in the worst
+    :data:`IGNORED_BURST_SECONDS`. ``part`` is the fraction of the budget's traffic that the scope carries; it is 1 for
+    a scope with its own budget.
     """
 
     failures: float

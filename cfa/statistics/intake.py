@@ -1,8 +1,15 @@
-"""Feed canary results into the rolling windows, status matrix, sequential test and recent attempts (pure).
+"""Update all of the alarm engine's canary statistics from incoming probe results (pure).
 
-The evaluator passes in each canary entry of the collector's feed. An entry holds readings (the counts of one series in
-one second), which are processed in one pass as integers. A node is a scope such as a zone or an endpoint, and a place
-is the index of an attempt's path; see :mod:`cfa.statistics.cube`.
+The evaluator passes in each canary entry that it reads from the collector. An entry holds *readings*, each of which
+counts the outcomes of one probe in one second. They are added to four structures:
+
+* the rolling windows, which give availability over 5 minutes to 30 days;
+* the status matrix, which shows the last minute on the status page;
+* the sequential test, which accumulates *evidence* that failures exceed the objective;
+* the recent attempts, which are used to locate a failure.
+
+The windows and the test count per *scope*, such as a zone or an endpoint; ``node`` in the code is a scope's index. An
+attempt's *path* (its host, endpoint, router and so on) determines its scopes; see :mod:`cfa.statistics.cube`.
 """
 
 from collections.abc import Iterable
@@ -27,7 +34,7 @@ Counts = NDArray[np.int64]
 
 
 class AttemptGroup(msgspec.Struct, frozen=True):
-    """The attempts of one reading that share a path; ``place`` is the path's index in the cube."""
+    """The attempts of one reading that share a path; ``wrong`` counts wrong answers, ``confirm`` marks extra probes."""
 
     place: int
     at: float
@@ -55,7 +62,7 @@ class CanaryStatistics:
         self.last_bad_at: float | None = None
 
     def allowed(self, node: int) -> float:
-        """Return the failure ratio that a node's objective allows (p0)."""
+        """Return the failure ratio that a scope's objective allows."""
         return self.allowed_by_node[node]
 
     def advance(self, at: float) -> None:
@@ -78,15 +85,15 @@ class CanaryStatistics:
             replace(group, confirm=True) for reading in confirming for group in self._split_reading(reading)
         ]
         self.reserve()
-        fresh = [group for group in (*groups, *confirmations) if group.at >= now - BACKFILL_SECONDS]
-        for group in fresh:
+        recent = [group for group in (*groups, *confirmations) if group.at >= now - BACKFILL_SECONDS]
+        for group in recent:
             self._record_attempts(group, entry, now)
         if not trusted:
             return
         for second in sorted({int(p.at) for p in groups}):
             self.windows.add(second, self._counts_by_node([p for p in groups if int(p.at) == second]))
         self._update_matrix(entry, readings)
-        self._update_evidence(fresh, entry.host, now)
+        self._update_evidence(recent, entry.host, now)
 
     def exclude(self, readings: Iterable[Reading]) -> None:
         """Mark counts that were excluded in the ledger as excluded in the windows too; negative counts undo that."""
@@ -103,12 +110,12 @@ class CanaryStatistics:
         for failure in reading.failures:
             if counts.get(failure.outcome, 0) > 0:
                 counts[failure.outcome] -= 1
-                place = self.cube.path_index(path_of(reading.series, failure))
+                path_index = self.cube.path_index(path_of(reading.series, failure))
                 bad, excluded = int(failure.outcome.is_bad), int(failure.outcome.is_excluded)
                 wrong = int(failure.outcome is Outcome.WRONG_ANSWER)
                 groups.append(
                     AttemptGroup(
-                        place, failure.at, int(failure.outcome is Outcome.SUCCESS), bad, excluded, wrong, failure
+                        path_index, failure.at, int(failure.outcome is Outcome.SUCCESS), bad, excluded, wrong, failure
                     )
                 )
         good, bad, excluded = sum_by_kind(counts)
@@ -118,18 +125,18 @@ class CanaryStatistics:
         return groups
 
     def reserve(self) -> None:
-        """Allocate space for new cube nodes and update each node's allowed failure ratio (p0).
+        """Allocate space for new scopes, and update each scope's allowed failure ratio.
 
-        A node gets the loosest objective of anything in it, so that a service that meets its own objective cannot make
-        a wider scope breach.
+        A scope gets the loosest objective of anything in it. Otherwise a service that meets its own loose objective
+        could make its zone or region miss a stricter one.
         """
         if self._reserved == len(self.cube.paths):
             return
         allowed = self.allowed_by_node
         allowed += [self.objective.strictest] * (len(self.cube.nodes) - len(allowed))
-        for place in range(self._reserved, len(self.cube.paths)):
-            path_allowed = self.objective.allowed(self.cube.paths[place].table)
-            for node in self.cube.membership[place].tolist():
+        for path_index in range(self._reserved, len(self.cube.paths)):
+            path_allowed = self.objective.allowed(self.cube.paths[path_index].table)
+            for node in self.cube.membership[path_index].tolist():
                 if node != NO_NODE:
                     allowed[node] = max(allowed[node], path_allowed)
         self._reserved = len(self.cube.paths)
@@ -170,15 +177,15 @@ class CanaryStatistics:
             )
 
     def _counts_by_node(self, groups: list[AttemptGroup]) -> Counts:
-        """Sum the groups into a ``[node, side, kind]`` array."""
+        """Sum the groups into an array indexed by scope, side (read, write) and kind (good, bad, excluded)."""
         counts = np.zeros((len(self.cube.nodes) + 1, 2, KINDS), np.int64)
-        places, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in groups], strict=True)
-        members = self.cube.membership.take(places, axis=0)
-        cells = (2 * members + self.cube.side.take(places)[:, None]).ravel()
+        path_indices, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in groups], strict=True)
+        members = self.cube.membership.take(path_indices, axis=0)
+        flat_indices = (2 * members + self.cube.side.take(path_indices)[:, None]).ravel()
         for kind, values in enumerate(kinds):
             if any(values):  # add.at is fast only in one dimension
-                np.add.at(counts.reshape(-1, KINDS)[:, kind], cells, np.array(values).repeat(members.shape[1]))
-        return counts[:-1]  # NOWHERE is the last row
+                np.add.at(counts.reshape(-1, KINDS)[:, kind], flat_indices, np.array(values).repeat(members.shape[1]))
+        return counts[:-1]  # the last row collected the NO_NODE padding
 
     def _update_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
         for reading in readings:
@@ -214,7 +221,7 @@ class CanaryStatistics:
         )
 
     def _count_successes(self, groups: list[AttemptGroup], host_index: int, at: float, *, dated: bool = False) -> int:
-        """Add successes to the evidence of every node they belong to, and return the number of updates.
+        """Add successes to the evidence of every scope they belong to, and return the number of updates.
 
         ``dated`` means that each group's ``at`` is the time of the request rather than of its arrival.
         """
@@ -246,7 +253,7 @@ class CanaryStatistics:
     def rebuild_evidence(self, rows: Rows) -> None:
         """Rebuild the evidence from the last minute's trusted rows after the set of trusted hosts has changed."""
         self.evidence.reset(np.zeros(self.evidence.size, np.bool_))
-        hosts = [self.cube.paths[place].host for place in rows["place"].tolist()]
+        hosts = [self.cube.paths[path_index].host for path_index in rows["place"].tolist()]
         groups = sorted({(int(r), h) for r, h in zip(rows["received"].tolist(), hosts, strict=True)})
         row_hosts = np.array(hosts)
         for second, host in groups:

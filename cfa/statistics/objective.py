@@ -98,9 +98,9 @@ def binomial_tail(failures: int, attempts: int, allowed: float) -> float:
 def verdict(good: int, bad: int, allowed: float) -> Verdict:
     """Return the verdict for a window's counts.
 
-    It is a breach if a service that meets its objective would almost never look this bad. It is ok if within budget on
-    at least ln 2 / p0 attempts, the number at which a service exactly at its objective would more likely than not have
-    shown a failure.
+    The verdict is ``breach`` if a service that meets its objective would almost never fail this often. It is ``ok`` if
+    the failures are within budget and there were at least ln 2 / p0 attempts (about 6,900 at 99.99 %). With fewer
+    attempts, a service exactly at its objective would probably not have shown any failure yet.
     """
     valid = good + bad
     if not valid:
@@ -112,7 +112,7 @@ def verdict(good: int, bad: int, allowed: float) -> Verdict:
 
 
 def cell_verdict(good: int, bad: int, allowed: float) -> Verdict:
-    """Return the verdict for one minute of one status matrix cell.
+    """Return the verdict for the last minute of one status page cell (a zone, endpoint, operation and connection).
 
     A cell has too few attempts to test the objective itself, so ok means only that all of them succeeded.
     """

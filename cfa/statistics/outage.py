@@ -1,4 +1,8 @@
-"""Estimate how long a complete outage would take to detect at the current request rate (pure)."""
+"""Estimate how long a complete outage would take to detect at the current request rate (pure).
+
+An outage shows only when requests fail. If an alarm needs 10 failures and a request is made every 6 seconds, detection
+takes about a minute.
+"""
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,18 +17,18 @@ SECONDS = np.array([0.0, *(seconds for _, seconds in WINDOWS[:WINDOWS_UP_TO_DAY]
 
 
 def seconds_to_detect(requests: NDArray[np.int64], failures: NDArray[np.int64] | int) -> NDArray[np.float64]:
-    """Return the seconds until ``failures`` consecutive requests have been made, or NaN where there is no traffic.
+    """Return the seconds needed to make ``failures`` requests, or NaN where there is no traffic.
 
-    ``requests`` has a row for each of the first :data:`WINDOWS_UP_TO_DAY` windows and a column for each series. The rate comes from
-    the shortest window with enough requests. The next shorter window had too few, so its length is a lower bound on the
-    time that they take.
+    ``requests`` holds request counts, with a row for each rolling window from 5 minutes to a day and a column for each
+    monitored item. The request rate comes from the shortest window that has enough requests. The next shorter window
+    had too few, so making that many requests is taken to need at least that window's length.
     """
     enough = np.minimum(np.maximum(failures, MIN_REQUESTS_FOR_RATE), requests[-1])
     window = np.argmax(requests >= enough, axis=0)
     count = requests[window, np.arange(requests.shape[1])]
     with np.errstate(divide="ignore", invalid="ignore"):
-        gap = np.maximum(SECONDS[window + 1] / count, SECONDS[window] / enough)
-    return np.where(count > 0, failures * gap, np.nan)
+        seconds_per_request = np.maximum(SECONDS[window + 1] / count, SECONDS[window] / enough)
+    return np.where(count > 0, failures * seconds_per_request, np.nan)
 
 
 def to_json_seconds(seconds: float) -> int | None:

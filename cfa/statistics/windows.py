@@ -1,9 +1,11 @@
 """Count good, bad and excluded canary attempts over rolling windows from 5 minutes to 30 days (pure).
 
-Counts are kept for each cube node (a scope such as a zone or an endpoint) and side (read or write). Three ring buffers
-hold them: 10 s buckets for an hour, 5 min buckets for a day and 1 h buckets for 30 days. Each window also has a running
-sum, so adding counts and advancing time cost O(nodes) and a query costs O(1). A window's edge is as precise as its
-ring's buckets: 10 s for the 5 min window.
+Counts are kept for every scope, such as a zone or an endpoint. The arrays are indexed by ``node`` (the scope's index),
+``side`` (read or write) and ``kind`` (good, bad or excluded).
+
+Three ring buffers hold the counts: 10 s buckets for an hour, 5 min buckets for a day and 1 h buckets for 30 days. Each
+window also has a running sum, so adding counts and advancing time cost O(scopes) and a query costs O(1). A window's
+edge is as precise as its ring's buckets: 10 s for the 5 min window.
 """
 
 import datetime as dt
@@ -53,7 +55,7 @@ RESOLUTIONS = (RingResolution(10, (0, 1, 2)), RingResolution(300, (3, 4)), RingR
 
 
 class RollingWindows:
-    """Rolling counts for all nodes; ``sums[window, node, side, kind]`` is current as of the last :meth:`advance`."""
+    """Rolling counts for all scopes; ``sums[window, node, side, kind]`` is current as of the last :meth:`advance`."""
 
     def __init__(self) -> None:
         self.capacity = 64
@@ -64,7 +66,7 @@ class RollingWindows:
         self.sums: Counts = np.zeros((len(WINDOWS), self.capacity, 2, KINDS), np.int64)
 
     def reserve(self, nodes: int) -> None:
-        """Grow the arrays to hold at least ``nodes`` nodes."""
+        """Grow the arrays to hold at least ``nodes`` scopes."""
         if nodes <= self.capacity:
             return
         extra = max(nodes, 2 * self.capacity) - self.capacity
@@ -93,6 +95,7 @@ class RollingWindows:
                 self._rings[i] = np.roll(self._rings[i], -buckets, axis=0)
 
     def _start_bucket(self, i: int, resolution: RingResolution, bucket: int) -> None:
+        """Subtract the buckets that now leave each window from its sum, and clear the new bucket of ring ``i``."""
         ring = self._rings[i]
         for w in resolution.windows:
             leaving = bucket - WINDOWS[w][1] // resolution.seconds
@@ -115,10 +118,10 @@ class RollingWindows:
                     self.sums[w, :size] += counts
 
     def exclude(self, start: int, counts: Counts) -> None:
-        """Reclassify good and bad counts of the ledger interval at ``start`` as excluded; negative ones undo it.
+        """Reclassify good and bad ``counts`` as excluded, in the five-minute interval that begins at ``start``.
 
-        The exact times within the interval are unknown, so each bucket contributes in proportion to its count, and
-        never more than it holds.
+        Negative counts undo an exclusion. The exact times within the interval are unknown, so each bucket contributes
+        in proportion to its count, and never more than it holds.
         """
         nodes = np.flatnonzero(counts.any(axis=(1, 2)))
         counts = counts[nodes]
@@ -158,11 +161,12 @@ class RollingWindows:
         return self._sum_newest(i, -(-seconds // resolution.seconds))
 
     def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
-        """Return the start of the run of late-reported failures that leads up to ``at``, or ``at`` if there is none.
+        """Return when a scope began to fail, if results that arrived late show that this was before ``at``.
 
-        Results that arrive late count in the windows but not as evidence, so an outage can be older than its evidence.
-        ``timely`` holds the times of all attempts that arrived in time. Going backwards, the run ends at a bucket with
-        such an attempt, at a bucket with only successes, or after a minute without results.
+        Otherwise return ``at``. Late results are counted in these windows, but the detector does not see them, so an
+        outage can be older than the detector knows. ``timely`` holds the times of all attempts that arrived in time.
+        The search goes backwards from ``at``. It stops at a bucket with a timely attempt, at a bucket with only
+        successes, or after a minute without results.
         """
         width, slots, since = RESOLUTIONS[0].seconds, RESOLUTIONS[0].slots, at
         timely_buckets = set(np.unique(timely // width).tolist())

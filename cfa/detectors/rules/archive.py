@@ -1,8 +1,9 @@
 """Detect storage nodes whose log is not reaching the archive, which puts stored data at risk (pure).
 
-Canaries cannot see a stalled archive for hours, until the log's space budget is used up and writes fail. Nodes report
-the age of their oldest unarchived entry and the fraction of that budget used. Too high an age opens a ticket, and too
-high a fraction pages.
+The archive is a copy of the nodes' write-ahead logs in an object store. If archiving stalls, a node's log grows until
+its space budget is used up and writes fail. Canaries notice nothing until then, which can take hours. So each node
+reports two gauges: the age of its oldest unarchived entry, and the fraction of the budget used. Too high an age opens a
+ticket, and too high a fraction pages.
 """
 
 from dataclasses import dataclass
@@ -20,7 +21,10 @@ AGE, BUDGET = DURABILITY_GAUGES
 KEY, REASON, BUDGET_REASON = "durability", "archive_stalled", "wal_budget_half_spent"
 
 SETTLE_SECONDS = 12.0
-"""The delay before opening, so that all nodes have reported; they do so every 10 s and cross a threshold unevenly."""
+"""The delay before opening, so that the incident includes all affected nodes.
+
+Nodes report every 10 s, and do not all cross a threshold at the same time.
+"""
 CLEAR_FRACTION = 0.5
 """The incident closes once no node exceeds this fraction of either threshold, so a flapping stall is one incident."""
 CLEAR_SECONDS = 15.0
@@ -53,7 +57,10 @@ class StalledArchiveDetector:
         self.reports: dict[str, ArchiveReport] = {}
         self.healthy_since: float | None = None
         self.dismissed: dict[str, Severity] = {}
-        """The nodes that an operator resolved, with their severity then; ignored until they recover or it changes."""
+        """The nodes whose incident an operator resolved, each with its severity at that time.
+
+        Such a node is ignored until it recovers or worsens from a ticket to a page.
+        """
 
     def ingest(self, entry: FeedEntry) -> None:
         """Record the archive gauges of every node in a feed entry."""

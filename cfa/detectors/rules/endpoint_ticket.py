@@ -1,6 +1,7 @@
-"""Base class for detectors that keep one ticket for all endpoints with the same warning from canaries (pure).
+"""Base class for detectors that report one kind of canary warning, such as an expiring certificate (pure).
 
-An endpoint stays in the ticket until it recovers, its warning expires or an operator resolves the ticket.
+All endpoints with that warning share a single ticket, which is an incident that does not page. An endpoint stays in the
+ticket until it recovers, its warning expires or an operator resolves the ticket.
 """
 
 from typing import Any, ClassVar, Generic, TypeVar
@@ -22,10 +23,12 @@ T = TypeVar("T", bound=EndpointWarning)
 
 
 class EndpointTicketDetector(Generic[T]):
-    """Turns warnings by endpoint into detections for one ticket; a subclass records them and builds the details.
+    """A detector that opens, updates and closes one ticket from the current warnings of all endpoints.
 
-    ``reason`` and ``over`` are the reasons for opening and closing, and ``kind`` is the warning's type. A warning
-    counts once it has lasted ``settle_seconds``, and expires after ``forget_seconds`` without an update.
+    A subclass fills ``warnings``, implements :meth:`_details` and sets the class attributes. ``key`` identifies the
+    detector. ``reason`` and ``over`` are the reason codes for opening and for closing the ticket, and ``kind`` is the
+    warning's class. A warning counts once it has lasted ``settle_seconds``, and expires after ``forget_seconds``
+    without an update.
     """
 
     key: ClassVar[str]
@@ -64,6 +67,7 @@ class EndpointTicketDetector(Generic[T]):
         return Detection(AlarmSignal.NEWS, "scope_changed", at, details, self.key) if is_news else None
 
     def _details(self, active: dict[str, T]) -> IncidentDetails:
+        """Return the ticket's scope, summary and other details for these warnings."""
         raise NotImplementedError
 
     def mark_resolved(self) -> None:

@@ -1,6 +1,7 @@
-"""Open an incident for a notification destination that accepts no pages, to be sent through the others (pure).
+"""Open an incident when pages cannot be delivered to a destination, such as a mailbox or PagerDuty (pure).
 
-This runs outside the evaluator; see :mod:`cfa.delivery.commit`.
+The incident itself pages, so people learn of the problem through the destinations that still work. These incidents come
+from the alarm engine's self-monitoring, not from probe results; see :mod:`cfa.delivery.commit`.
 """
 
 from collections.abc import Iterable, Mapping
@@ -37,8 +38,8 @@ def evaluate(
 ) -> list[IncidentEvent]:
     """Open an incident for each broken destination; close it once a delivery succeeds and nothing is overdue.
 
-    ``resolved`` holds when each destination's incident was last resolved by hand. It does not reopen for a page that
-    was already waiting then.
+    ``resolved`` holds the time at which an operator last resolved each destination's incident. A page that was already
+    waiting at that time does not open a new incident.
     """
     open_by_name = {
         incident.scope["destination"]: incident

@@ -24,9 +24,10 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
     settle_seconds, forget_seconds, kind = 10.0, 300.0, RejectionWarning
 
     def ingest(self, entry: FeedEntry) -> None:
-        """Record rejected probes, and clear the endpoints for which any canary got a result.
+        """Record rejected probes, and clear the warning of each endpoint from which a canary got a real result.
 
-        Control operations do not clear an endpoint, because listing tables works even without the canaries' own table.
+        Control operations such as listing tables do not clear a warning, because they succeed even if the canaries' own
+        table is missing.
         """
         responding = {
             reading.series.endpoint
@@ -35,8 +36,8 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
         }
         for unobserved in entry.unobserved:
             if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding:
-                known = self.warnings.get(unobserved.endpoint)
-                since = known.since if known else entry.received_at
+                previous = self.warnings.get(unobserved.endpoint)
+                since = previous.since if previous else entry.received_at
                 self.warnings[unobserved.endpoint] = RejectionWarning(since, entry.received_at, unobserved.reason)
         for endpoint in responding & self.warnings.keys():
             if endpoint is not None:

@@ -1,6 +1,7 @@
-"""Open a ticket when another region's writes stop arriving in a global table (pure).
+"""Open a ticket when another region's writes stop arriving in a global (multi-region) table (pure).
 
-It does not page, because this region still serves its customers.
+Canaries in each region write heartbeats to the table, and warn when another region's heartbeat is old. This does not
+page, because the local region still serves its customers.
 """
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
@@ -10,7 +11,10 @@ from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry, service_of
 
 FRESH_SECONDS = 6.0
-"""A success this long after the last warning clears it; canaries repeat it every 2 s. Missing data never does."""
+"""A success at least this long after the last warning clears that warning.
+
+Canaries repeat the warning every 2 s while it applies. A lack of results does not count as recovery.
+"""
 
 
 class StaleReplicaWarning(EndpointWarning):
@@ -33,14 +37,14 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
         for reading in entry.readings:
             for result in reading.failures:
                 if result.reason == self.reason:
-                    known = self.warnings.get(result.table)
+                    previous = self.warnings.get(result.table)
                     self.warnings[result.table] = StaleReplicaWarning(
-                        known.since if known else at, at, result.detail or "another region"
+                        previous.since if previous else at, at, result.detail or "another region"
                     )
         for reading in entry.readings if self.warnings else ():
-            known = self.warnings.get(reading.series.table)
+            previous = self.warnings.get(reading.series.table)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
-            if known and is_good and at - known.at > FRESH_SECONDS:
+            if previous and is_good and at - previous.at > FRESH_SECONDS:
                 self._mark_healthy(reading.series.table)
 
     def _details(self, active: dict[str, StaleReplicaWarning]) -> IncidentDetails:

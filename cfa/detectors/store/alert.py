@@ -1,7 +1,10 @@
-"""Track one canary alert: its scope, its state and the attempts counted since its first failure (pure).
+"""Track one alert about failing probes: its scope, its state and the attempts since its first failure (pure).
 
-Rows of attempts are counted as they arrive. Successes after the last failure are counted separately, as the "tail".
-Another failure makes them part of the incident; otherwise they are evidence that it is over.
+An alert is the canary detector's working state for one failing *scope*, such as a zone or a router. The incident that
+people see is built from it. Attempts arrive as rows (:mod:`cfa.statistics.attempts`) and are counted once.
+
+Successes after the last failure are counted separately, as the *tail*. If another failure follows, they become part of
+the incident's counts. Otherwise they are evidence that the incident is over.
 """
 
 from collections import Counter
@@ -24,12 +27,20 @@ MAX_EXAMPLES = 5
 
 @dataclass(slots=True, kw_only=True)
 class ProbeAlertCounts:
-    """The attempts counted within an alert's scope; ``tail`` is the successes since the last failure.
+    """The attempts counted within an alert's scope.
 
-    All attempts count towards what fails, how badly, and whether it is over. ``looks`` are the confirmation probes
-    among them, sent *because* of a failure, and ``failed_looks`` are those that failed; neither counts against the
-    error budget. ``samples`` are the failures that help to locate the fault: those of scheduled probes, and all
-    failures of a check, since a check takes the same path whatever triggered it. ``sequence`` is the last row counted.
+    Confirmation probes are extra probes sent because of a failure. They count like any other attempt, except that they
+    do not use up the error budget.
+
+    * ``sequence``: the sequence number of the last row counted.
+    * ``successes``: the successes between the first failure and the last.
+    * ``tail``, ``tail_hosts``: the successes since the last failure, in total and by canary host.
+    * ``looks``, ``failed_looks``: the confirmation probes, and those of them that failed.
+    * ``samples``: the failures that help to locate the fault. These are the failures of scheduled probes, and all
+      failures of a check, since a check takes the same route whatever triggered it.
+    * ``wrong``: the number of wrong answers.
+    * ``sides``: the failures of reads (0) and of writes (1).
+    * ``failed_places``: the failures by index into ``Cube.paths``.
     """
 
     sequence: int = 0
@@ -75,7 +86,7 @@ class ProbeAlertCounts:
 
     def add_failures(self, row: Rows, cube: Cube) -> None:
         """Count the failures of one row."""
-        at, bad, place = float(row["at"]), int(row["bad"]), int(row["place"])
+        at, bad, path_index = float(row["at"]), int(row["bad"]), int(row["place"])
         if not self.failures:
             self.first_failure_at = self.last_failure_at = at
             self._drop_tail()
@@ -89,12 +100,12 @@ class ProbeAlertCounts:
         if row["confirm"]:
             self.looks += bad
             self.failed_looks += bad
-        path = cube.paths[place]
+        path = cube.paths[path_index]
         if not row["confirm"] or path.operation == OperationClass.CHECK:
             self.samples += bad
         self.bad_hosts[path.host] += bad
         self.sides[path.side] += bad
-        self.failed_places[place] += bad
+        self.failed_places[path_index] += bad
         if row["wrong"]:
             self.wrong += int(row["wrong"])
             self.wrong_hosts[path.host] += int(row["wrong"])
@@ -104,10 +115,10 @@ class ProbeAlertCounts:
 
         The confirmation probes are scaled up in proportion.
         """
-        known = max(1, self.attempts + self.tail)
+        counted_before = max(1, self.attempts + self.tail)
         self.first_failure_at = at
         self.failures, self.successes = max(bad, self.failures), max(good - self.tail, self.successes)
-        scale = (self.attempts + self.tail) / known
+        scale = (self.attempts + self.tail) / counted_before
         self.looks, self.failed_looks = round(self.looks * scale), min(self.failures, round(self.failed_looks * scale))
 
     def _drop_tail(self) -> None:
@@ -131,12 +142,17 @@ class ProbeAlertCounts:
 
 @dataclass(slots=True, kw_only=True)
 class ProbeAlert:
-    """An alert on one failing scope, with its counts (``tally``) and the latest version of its incident.
+    """An alert on one failing scope, with the latest version of its incident.
 
-    ``servers`` keeps the last unhealthy server report, so that a recovery does not hide that the servers were failing.
-    ``answered_until`` is when an operator closed the alert by hand; earlier failures cannot reopen it. ``returns``
-    counts how often it came back soon after closing. ``scoped_at`` is when its scope last changed, and ``told_at`` when
-    its last event was emitted.
+    * ``node``, ``kind``: the scope's index in the cube, and its type, such as ``zone``.
+    * ``connection``, ``side``: set if only one connection type fails, or only reads or only writes.
+    * ``tally``: the attempts counted so far.
+    * ``returns``: the number of times that the failure came back soon after closing.
+    * ``servers``: the last unhealthy server report, kept so that a recovery does not hide it.
+    * ``answered_until``: when an operator closed the alert by hand; earlier failures cannot reopen it.
+    * ``scoped_at``: when the scope last changed.
+    * ``told_at``: when the last event was emitted.
+    * ``refreshed_at``: when the incident's details were last recomputed.
     """
 
     node: int

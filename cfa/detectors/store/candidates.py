@@ -1,8 +1,12 @@
-"""Match the scan's candidate scopes to open alerts, and find the alerts to fold into broader ones (pure).
+"""Track the scopes that are blamed for failures from one scan to the next, and match them to open alerts (pure).
 
-An explanation is a scope that the scan blames for failures; a candidate tracks one across scans. A narrower alert is
-folded into a broader one only if the scan no longer names it and nearly all of its failures lie inside the broader one.
-Both conditions keep an independent fault from being hidden.
+A *scan* (:mod:`cfa.detectors.store.scan`) blames recent probe failures on a few scopes, such as a zone or a router.
+Each result is an *explanation*, whose ``node`` is the scope's index. A *candidate* follows one explanation across
+consecutive scans.
+
+This module also finds alerts to *fold* (merge) into a broader one, such as a router's alert into its zone's. That
+happens only if the scan no longer blames the narrow scope and nearly all of its failures lie inside the broad one. Both
+conditions keep an independent fault from being hidden.
 """
 
 from collections.abc import Iterator
@@ -24,7 +28,7 @@ OVERLAP = 0.5
 def match_alerts(
     explanations: tuple[Explanation, ...], alerts: list[ProbeAlert], context: EvaluationContext
 ) -> dict[int, ProbeAlert]:
-    """Map each explanation's node to the open alert with the same scope, or else to the first overlapping one.
+    """Map each explanation's scope index to the open alert with that scope, or else to the first overlapping alert.
 
     Alerts that have paged come first, then the oldest, so that those keep their incident id.
     """
@@ -43,7 +47,10 @@ def match_alerts(
 def preceding_explanations(
     alert: ProbeAlert, explanations: tuple[Explanation, ...], matches: dict[int, ProbeAlert]
 ) -> tuple[Explanation, ...]:
-    """Return the explanations ranked before this alert's own; their failures must not page for it or keep it open."""
+    """Return the explanations that the scan ranked above this alert's own.
+
+    Failures that they explain must not make this alert page or keep it open.
+    """
     own = (i for i, e in enumerate(explanations) if matches.get(e.node) is alert)
     return explanations[: next(own, len(explanations))]
 
@@ -75,27 +82,31 @@ def find_folds(
 
 
 def _can_fold(narrow: ProbeAlert, broad: ProbeAlert, context: EvaluationContext) -> bool:
-    """Return whether ``broad`` covers nearly all failures of ``narrow``, and may page if ``narrow`` may."""
+    """Return whether ``broad`` covers nearly all failures of ``narrow``.
+
+    An alert of a kind that can page is never folded into one that cannot.
+    """
     if KINDS[narrow.kind].pages and not KINDS[broad.kind].pages:
         return False
     failed = narrow.tally.failed_places
     if not failed:
         return False
-    places = np.array(list(failed), np.int32)
+    path_indices = np.array(list(failed), np.int32)
     counts = np.array(list(failed.values()))
-    covered = affected_mask(context.cube, places, broad.node, broad.connection, broad.side)
+    covered = affected_mask(context.cube, path_indices, broad.node, broad.connection, broad.side)
     return bool(counts[covered].sum() >= FOLD_COVERAGE * counts.sum())
 
 
 ExplanationKey = tuple[int, str | None, str | None]
-"""The node, connection type and side of an explanation."""
+"""The scope index, connection type and side (read or write) of an explanation."""
 
 
 @dataclass(slots=True, kw_only=True)
 class CandidateScope:
-    """A scope that consecutive scans have named, with its provisional alert (``case``).
+    """A scope that consecutive scans have blamed.
 
-    ``since`` is when that streak began, and ``others`` are the explanations that the scan ranked before it.
+    ``case`` is the alert that will open if the failures are serious enough. ``since`` is the time of the first of these
+    scans, and ``evaluations`` is their number. ``others`` are the explanations that the latest scan ranked higher.
     """
 
     case: ProbeAlert

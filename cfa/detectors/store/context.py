@@ -1,7 +1,13 @@
-"""Bundle the inputs for one evaluation of the canary detector, and set up its scan (pure).
+"""Hold everything that the canary detector needs for one evaluation, with helpers to query it (pure).
 
-The evaluator builds a context from the trusted hosts' recent attempts, the accumulated evidence and the server reports.
-A node is a scope such as a zone or an endpoint (see :mod:`cfa.statistics.cube`), and a side is read or write.
+The canary detector opens incidents when probes fail. Each time it runs, the evaluator hands it a read-only
+:class:`EvaluationContext` with the recent probe results, the statistics and the servers' own reports. The context also
+prepares the *scan*, the search for where the failures are (:mod:`cfa.detectors.store.scan`).
+
+A *scope* is a part of the system that can be blamed, such as a zone or an endpoint. In the code, ``node`` is a scope's
+index and ``side`` is read or write. A scope's *evidence* measures how unlikely its failures would be if it met its
+availability objective. A *slow burn* is a failure ratio that exceeds the objective but is too low to show within one
+minute.
 """
 
 from collections.abc import Callable, Collection, Iterator
@@ -26,20 +32,33 @@ MIN_MISSED_ATTEMPTS = 5.0
 """A host counts as absent once this many of its expected attempts are missing (probability by chance: e^-5 < 1 %)."""
 
 SLOW_BURN_KINDS = frozenset(name for name, kind in KINDS.items() if kind.pages) - {"path"}
-"""The scope kinds checked for burns too slow to show in one minute; a network path has too few attempts for that."""
+"""The scope kinds checked for slow burns. A network path (kind ``path``) has too few attempts for that."""
 
 BURN_SEVERITIES: tuple[Severity | None, ...] = (None, "ticket", "page")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EvaluationContext:
-    """The data that the canary detector sees at time ``at``; the scan covers attempts from ``since`` on.
+    """The inputs of one evaluation of the canary detector.
 
-    ``change`` returns the estimated change point of a node and side. ``log_threshold`` is the evidence threshold,
-    lowered when nodes fail together (:func:`cfa.statistics.evidence.shared_threshold`); ``alone_log_threshold`` is not lowered.
-    ``burning`` is the result of :func:`cfa.statistics.burn_rate.burn_rate_severities` if burn-rate rules are enabled. ``joins``
-    holds the routers' reports on failed requests, ``recused`` the untrusted hosts, and ``silent`` the zones whose
-    canaries have stopped reporting.
+    * ``at``: the time of the evaluation.
+    * ``since``: the start of the period that the scan covers.
+    * ``cube``: the index of all scopes.
+    * ``rows``: the recent attempts of trusted canary hosts.
+    * ``failures``: the details of individual failed attempts.
+    * ``log_evidence``: the logarithm of the evidence, by scope and side.
+    * ``change_point``: returns when a scope and side began to fail, and the failures and successes since.
+    * ``failing_since``: returns an earlier start for a failure if results that arrived late show one.
+    * ``log_threshold``: the log evidence needed for an alarm; it is lowered when several scopes fail together.
+    * ``alone_log_threshold``: the same threshold before it is lowered.
+    * ``burn_levels``: indices into ``BURN_SEVERITIES`` by scope and side, or None if burn-rate rules are off.
+    * ``updates_per_year``: the rate at which the evidence is updated, summed over all scopes.
+    * ``allowed``: returns the failure ratio that a scope's objective allows.
+    * ``allowed_by_default``: the allowed failure ratio that the scan uses.
+    * ``servers``: the servers' own metrics.
+    * ``request_outcomes``: the routers' reports on what became of failed requests.
+    * ``untrusted_hosts``: the canary hosts whose results are ignored.
+    * ``silent_zones``: the zones whose canaries have stopped reporting.
     """
 
     at: float
@@ -62,7 +81,7 @@ class EvaluationContext:
     recused: tuple[str, ...]
     silent: tuple[str, ...]
     blamed: tuple[int, ...]
-    """The nodes of incidents whose failures are recent enough to be included in the servers' counts."""
+    """The scopes of incidents whose failures are recent enough to be included in the servers' counts."""
 
     def received_since(self, at: float) -> Rows:
         """Return the rows that arrived at or after ``at``; rows are stored in order of arrival."""
@@ -84,50 +103,51 @@ class EvaluationContext:
         return float(rows["good"].sum() + rows["bad"].sum()) / seconds
 
     def evidence_of(self, node: int, side: str | None) -> float:
-        """Return a node's log evidence (ln M) for ``side``, or the higher of both sides if that is None."""
-        both = self.log_evidence[node]
-        return float(both.max() if side is None else both[SIDES.index(side)])
+        """Return a scope's log evidence for ``side``, or the higher of reads and writes if ``side`` is None."""
+        by_side = self.log_evidence[node]
+        return float(by_side.max() if side is None else by_side[SIDES.index(side)])
 
     def burn_rule(self, node: int, side: str | None) -> Severity | None:
-        """Return the severity of the burn-rate rules that a node meets on ``side``, or on either side if None."""
+        """Return the severity of the burn-rate rules that a scope meets on ``side``, or on either side if None."""
         if self.burning is None or node >= len(self.burning):
             return None
-        both = self.burning[node]
-        return BURN_SEVERITIES[int(both.max() if side is None else both[SIDES.index(side)])]
+        by_side = self.burning[node]
+        return BURN_SEVERITIES[int(by_side.max() if side is None else by_side[SIDES.index(side)])]
 
     def worst_burn_rule_match(self) -> tuple[int, str] | None:
-        """Return the node and side that meets the most severe burn-rate rule, or None.
+        """Return the scope and side that meet the most severe burn-rate rule, or None.
 
-        Ties go to the highest evidence minus the penalty for naming the node.
+        Ties are broken by the same score as in :meth:`strongest_slow_burn`.
         """
         if self.burning is None or not self.burning.any():
             return None
-        families = [family for family, _ in self.cube.nodes]
-        met = [
+        kinds = [kind for kind, _ in self.cube.nodes]
+        matches = [
             (
                 int(self.burning[node, side]),
-                float(self.log_evidence[node, side]) - log(families.count(families[node])),
+                float(self.log_evidence[node, side]) - log(kinds.count(kinds[node])),
                 -node,
                 side,
             )
             for node, side in np.argwhere(self.burning > 0).tolist()
-            if families[node] in SLOW_BURN_KINDS
+            if kinds[node] in SLOW_BURN_KINDS
         ]
-        _, _, node, side = max(met, default=(0, 0.0, 1, 0))
+        _, _, node, side = max(matches, default=(0, 0.0, 1, 0))
         return None if node > 0 else (-node, SIDES[side])
 
     def strongest_slow_burn(self) -> tuple[int, str] | None:
-        """Return the node and side above the threshold with the most evidence minus naming penalty, or None.
+        """Return the scope and side with the strongest evidence above the threshold, or None.
 
-        This finds burns too slow to show in one minute. Only scope kinds that may page are considered.
+        The score is the log evidence minus ln(number of scopes of that kind), since one of many scopes may look bad by
+        chance. Only scope kinds that may page are considered.
         """
         best: tuple[float, int, int] | None = None
         for node, side in np.argwhere(self.log_evidence >= self.log_threshold).tolist():
             kind = self.cube.nodes[node][0]
             if kind not in SLOW_BURN_KINDS:
                 continue
-            peers = sum(family == kind for family, _ in self.cube.nodes)
-            score = float(self.log_evidence[node, side]) - log(peers)
+            scopes_of_kind = sum(other_kind == kind for other_kind, _ in self.cube.nodes)
+            score = float(self.log_evidence[node, side]) - log(scopes_of_kind)
             if best is None or score > best[0]:
                 best = (score, node, side)
         return None if best is None else (best[1], SIDES[best[2]])
@@ -135,9 +155,9 @@ class EvaluationContext:
     def build_scan(self, explained: NDArray[np.bool_], favoured: Collection[int] = ()) -> ScopeScan | None:
         """Return a scan of the attempts since ``since`` without the ``explained`` rows, or None if none failed.
 
-        Confirmation probes are included only if at least half of them fail. They locate a hard fault sooner than the
-        schedule would. For a partial fault they would bias the scan, by piling up attempts where the failure was first
-        seen and leaving too few elsewhere to support a narrower scope.
+        Confirmation probes are extra probes sent after a failure. They are included only if at least half of them fail,
+        because they then locate a complete outage sooner than scheduled probes would. In a partial outage they would
+        bias the scan: they pile up where the failure was first seen, and leave too few attempts elsewhere.
         """
         rows = self.rows.compress(~explained & (self.rows["at"] >= self.since))
         confirmations = rows[rows["confirm"]]
@@ -148,27 +168,29 @@ class EvaluationContext:
         excluded_kinds = self._sole_observer_kinds(rows)
         if excluded_kinds:  # other hosts' earlier successes say nothing about what they would see now
             rows = rows.compress(rows["at"] >= rows["at"][rows["bad"] > 0].min())
-        places, inverse = np.unique(rows["place"], return_inverse=True)
+        path_indices, inverse = np.unique(rows["place"], return_inverse=True)
         bad = np.bincount(inverse, rows["bad"]).astype(np.int64)
         good = np.bincount(inverse, rows["good"]).astype(np.int64)
         failed_at = rows["at"][rows["bad"] > 0]
-        meanwhile = (rows["at"] >= failed_at.min()) & (rows["at"] <= failed_at.max())
+        while_failing = (rows["at"] >= failed_at.min()) & (rows["at"] <= failed_at.max())
         return ScopeScan(
             self.cube,
-            places,
+            path_indices,
             bad,
             bad + good,
             allowed=self.allowed_by_default,
-            meanwhile=np.bincount(inverse, (rows["good"] + rows["bad"]) * meanwhile).astype(np.int64),
+            meanwhile=np.bincount(inverse, (rows["good"] + rows["bad"]) * while_failing).astype(np.int64),
             favoured=favoured,
             excluded_kinds=excluded_kinds,
         )
 
     def _sole_observer_kinds(self, rows: Rows) -> tuple[str, ...]:
-        """Return the observer kinds (zone, host) of which only one has reported since the failures began.
+        """Return the scope kinds that the scan must not blame because there are no other canaries to compare with.
 
-        The scan must not blame such an observer, because its failures may just as well be the service's. When two zones
-        of three lose power, only the third zone's canaries remain, and most of their probes fail.
+        The scan can blame the canaries themselves: one host (``observer``) or one zone's hosts (``observer_zone``).
+        That is unjustified if no other host or zone has reported since the failures began. For example, when two of
+        three zones lose power, only the third zone's canaries remain. Most of their probes fail, but the fault is the
+        service's.
         """
         began = float(rows["at"][rows["bad"] > 0].min())
         if self.at - began < REPORT_DELAY_SECONDS:
@@ -181,20 +203,23 @@ class EvaluationContext:
         return ("observer_zone",) if len(zones) > 1 else ("observer_zone", "observer")
 
     def _reporting_zones(self, rows: Rows, began: float) -> Iterator[str]:
-        """Yield the zone of each host that has reported since ``began`` and was present for most of the failures.
+        """Yield the zone of each host that has reported since ``began`` and was running during most of the failures.
 
-        Two zones do not lose or regain power in the same instant, so a canary may report the first or last moment of an
-        outage without having seen the rest.
+        A single report is not enough. Zones do not lose or regain power at the same instant, so a host may report the
+        first or last moment of an outage without having seen the rest.
         """
-        hosts, known = self.cube.observer.take(rows["place"]), list(self.cube.observer_indices)
+        hosts, hosts_and_zones = self.cube.observer.take(rows["place"]), list(self.cube.observer_indices)
         failed = rows["at"][rows["bad"] > 0]
-        # Successes are dated by their second and sent when it ends, so a host that reported that second was alive at
-        # its end.
+        # Successes carry the start of their second as their time, and are sent when that second ends. A host that
+        # reported the second in which the failures began was therefore still running after they began.
         reporting = np.flatnonzero(np.bincount(hosts[rows["at"] >= int(began)])).tolist()
-        return (known[n][1] for n in reporting if not self._missed_most(rows.compress(hosts == n), failed))
+        return (hosts_and_zones[n][1] for n in reporting if not self._missed_most(rows.compress(hosts == n), failed))
 
     def _missed_most(self, host_rows: Rows, failed: NDArray[np.float64]) -> bool:
-        """Return whether most ``failed`` times fall into gaps in a host's reports too long to be chance at its rate."""
+        """Return whether the host was absent at most of the ``failed`` times.
+
+        A host is absent during a gap in its reports that is too long to be chance, given how often it probes.
+        """
         report_times = np.append(np.sort(host_rows["received"]), self.at)
         gaps = np.diff(report_times)
         rate = float(host_rows["good"].sum() + host_rows["bad"].sum()) / max(

@@ -1,4 +1,9 @@
-"""Build the details of a canary incident from its alert: summary text, statistics, finding and blast radius (pure)."""
+"""Build the details of an incident about failing probes: summary text, statistics and blast radius (pure).
+
+The canary detector calls :func:`details_of` whenever it opens or refreshes an incident. The inputs are the *alert*,
+which holds the failing scope (such as a zone) and its counts, and the context of the current evaluation. In the code,
+``node`` is the index of a scope, and a *path* records the host, endpoint, router and so on of an attempt.
+"""
 
 from collections.abc import Iterable, Mapping
 from math import log
@@ -41,7 +46,10 @@ MIN_SIDE_RATIO = 0.2
 
 
 def operations_of(alert: ProbeAlert, context: EvaluationContext) -> tuple[str, ...]:
-    """Return the affected operations (``read``, ``write`` or both); once reported for a scope, one stays listed."""
+    """Return the affected operations: ``read``, ``write`` or both.
+
+    An operation that the incident has already listed stays listed for as long as the scope is the same.
+    """
     if alert.side is not None:
         return (alert.side,)
     old, scope = alert.incident, scope_of(context.cube.nodes[alert.node])
@@ -54,18 +62,18 @@ def evidence_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentEviden
     """Return the statistics that support the incident."""
     counts = alert.tally
     low, high = jeffreys_interval(counts.failures, counts.attempts) if counts.attempts else (0.0, 0.0)
-    log_m = context.evidence_of(alert.node, alert.side)
+    log_evidence = context.evidence_of(alert.node, alert.side)
     return IncidentEvidence(
         failures=counts.failures,
         attempts=counts.attempts,
         share=counts.failure_ratio,
         share_low=low,
         share_high=high,
-        log_evidence=log_m,
+        log_evidence=log_evidence,
         log_threshold=context.log_threshold,
         hosts=tuple(sorted(counts.bad_hosts)),
         budget_burned=budget_burned_by(alert, context),
-        would_happen_once_in_years=once_in_years(log_m - log(context.updates_per_year)),
+        would_happen_once_in_years=once_in_years(log_evidence - log(context.updates_per_year)),
     )
 
 
@@ -76,17 +84,18 @@ def budget_burned_by(alert: ProbeAlert, context: EvaluationContext) -> float:
 
 
 def strictest_allowed(alert: ProbeAlert, context: EvaluationContext) -> float:
-    """Return the allowed failure ratio of the strictest objective that failed; the alert's own node has the loosest."""
+    """Return the allowed failure ratio of the strictest objective among the scopes in which attempts failed.
+
+    The alert's own scope cannot be used for this, because a scope gets the loosest objective of anything inside it.
+    """
     members = np.unique(context.cube.membership[list(alert.tally.failed_places)])
     return min((context.allowed(node) for node in members.tolist() if node != NO_NODE), default=0.0)
 
 
 def projected_burn_of(alert: ProbeAlert, context: EvaluationContext, rows: Rows) -> float:
-    """Return the fraction of the 30-day budget that will be gone when someone can act, from the alert's ``rows``."""
+    """Return the fraction of the 30-day error budget that will be gone by the time the on-call engineer can act."""
     counts, seconds = alert.tally, context.at - alert.tally.first_failure_at
-    rows = rows.compress(
-        rows["at"] >= counts.first_failure_at
-    )  # earlier failures belong to another alert's worst stretch
+    rows = rows.compress(rows["at"] >= counts.first_failure_at)  # earlier failures belong to another alert
     inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
     rate = counts.planned[1] / max(seconds, 1.0)
     trend = FailureTrend(
@@ -101,7 +110,10 @@ def projected_burn_of(alert: ProbeAlert, context: EvaluationContext, rows: Rows)
 
 
 def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails:
-    """Return the incident's current details, and remember an unhealthy server status on the alert."""
+    """Return the incident's current details.
+
+    If the servers are unhealthy, also store that on the alert, so that the incident still shows it after they recover.
+    """
     counts, scope = alert.tally, scope_of(context.cube.nodes[alert.node])
     servers = _assess_servers(alert, scope, context)
     if servers.verdict in ("bad", "silent"):
@@ -136,10 +148,11 @@ def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails
 
 def _assess_servers(alert: ProbeAlert, scope: Mapping[str, str], context: EvaluationContext) -> ServerAssessment:
     """Return the status of the servers in scope; unknown for checks, whose servers are not scraped."""
-    operations = {context.cube.paths[place].operation for place in alert.tally.failed_places}
+    operations = {context.cube.paths[path_index].operation for path_index in alert.tally.failed_places}
     if operations == {"check"}:
         return ServerAssessment(detail="none that this service runs on is scraped")
-    # All routers serve these scopes, so errors from a router's own incident say nothing about unanswered requests.
+    # Every router serves these scopes. If the requests got no response, the errors of a router that has its own
+    # incident are unrelated to them, so that router's counts are left out.
     exclude_others = alert.kind in ("endpoint", "table", "partition") and is_unanswered(alert.tally.phases)
     others = [context.cube.nodes[node] for node in context.blamed] if exclude_others else []
     excluded_scopes = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
@@ -164,8 +177,8 @@ def _failures_of(alert: ProbeAlert, context: EvaluationContext) -> list[FailedAt
     recent = [f for f in context.failures if f.at >= alert.tally.first_failure_at]
     if not recent or not context.joins.has_outcomes:
         return []
-    places = np.array([f.place for f in recent], np.int32)
-    inside = scope_mask(context.cube, places, alert.node, alert.connection, alert.side)
+    path_indices = np.array([f.place for f in recent], np.int32)
+    inside = scope_mask(context.cube, path_indices, alert.node, alert.connection, alert.side)
     return [f for f, is_inside in zip(recent, inside.tolist(), strict=True) if is_inside]
 
 
@@ -187,6 +200,7 @@ def _count_recent_failures(alert: ProbeAlert, context: EvaluationContext) -> int
 
 
 def _first_failure(alert: ProbeAlert, context: EvaluationContext) -> float:
+    """Return the time of the incident's first failure, allowing for results that arrived late."""
     first = alert.tally.first_failure_at
     if context.at - first <= SCAN_WINDOW_SECONDS:  # after that, the preceding attempts are no longer retained
         first = context.failing_since(alert.node, first, context.rows["at"])
@@ -198,7 +212,7 @@ def _first_failure(alert: ProbeAlert, context: EvaluationContext) -> float:
 
 def blast_radius(alert: ProbeAlert, context: EvaluationContext) -> BlastRadius:
     """Return what the failed attempts touched, and the fraction of the region's attempts within the alert's scope."""
-    paths = [context.cube.paths[place] for place in alert.tally.failed_places]
+    paths = [context.cube.paths[path_index] for path_index in alert.tally.failed_places]
     rows = context.recent_rows
     rows = rows.compress(~rows["confirm"])
     inside = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
@@ -222,15 +236,17 @@ def build_summary(
 ) -> str:
     """Return the summary: what fails, for whom, how much and since when, then who disagrees and the server status."""
     operations = " and ".join(f"{s}s" for s in operations_of(alert, context))
-    fresh = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[alert.connection]
+    connection_text = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[alert.connection]
     counted_from = alert.tally.first_failure_at
     first = counted_from if alert.returns else _first_failure(alert, context)
     since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
     statistics = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
-    paths = [context.cube.paths[place] for place in alert.tally.failed_places]
+    paths = [context.cube.paths[path_index] for path_index in alert.tally.failed_places]
     zones = _join_names(_sorted_names(path.observer_zone for path in paths))
     if not KINDS[alert.kind].pages:
-        parts = [f"Only {_describe_scope(alert, context)} see {operations} fail{fresh}: {statistics} since {since} UTC"]
+        parts = [
+            f"Only {_describe_scope(alert, context)} see {operations} fail{connection_text}: {statistics} since {since} UTC"
+        ]
     elif services_of(paths):
         headline = failure_headline(
             scope_of(context.cube.nodes[alert.node]), paths, alert.tally.reasons, alert.tally.examples
@@ -238,7 +254,7 @@ def build_summary(
         parts = [f"{headline}, {percent(evidence.share)} since {since}", f"{statistics} by canaries in {zones}"]
     else:
         parts = [
-            f"{_describe_scope(alert, context)} fails {operations}{fresh} for canaries in {zones}: {statistics} since {since} UTC"
+            f"{_describe_scope(alert, context)} fails {operations}{connection_text} for canaries in {zones}: {statistics} since {since} UTC"
         ]
     if alert.returns:
         parts.append(f"back again soon after it was over, {alert.returns} time{'s' if alert.returns > 1 else ''} now")

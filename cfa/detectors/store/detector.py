@@ -1,9 +1,16 @@
 """Open, update and close incidents for failing canary probes (pure).
 
-The evaluator passes in the scan's explanations (the scopes blamed for recent failures), and each gets at most one
-incident. An explanation that overlaps an open incident is the same incident, and may refine its scope. Storage failures
-in the aftermath of a larger incident belong to that incident. Narrower incidents are folded into a broader one that
-explains them. A failure that returns soon after closing reopens its incident, which then needs more evidence to close.
+Before each evaluation, a *scan* (:mod:`cfa.detectors.store.scan`) blames the recent failures on a few *scopes*, such as
+a zone or a router. Each blamed scope is an *explanation*; its ``node`` is the scope's index, and its *gain* scores how
+well it fits. This module tracks each explanation as an *alert*, and opens an incident once the alert deserves a page or
+a ticket.
+
+Four rules keep one fault from opening many incidents:
+
+* An explanation that overlaps an open incident belongs to it, and may change that incident's scope.
+* Brief storage failures during or just after a larger incident open no incident of their own.
+* A narrow incident is *folded* (merged) into a broader one that explains its failures.
+* A failure that returns soon after closing reopens its incident, which then needs more evidence to close.
 """
 
 from collections.abc import Callable, Mapping
@@ -46,10 +53,10 @@ from cfa.statistics.impact import SeverityDecision, SeverityInputs, decide_sever
 RESCOPE_NATS = 5.0
 RESCOPE_NATS_LATER = 15.0
 RESCOPE_STABLE_SECONDS = 2.0
-"""An open incident changes scope once another explanation has been this many nats better for this long.
+"""An open incident changes scope once another explanation's gain has been this much higher for this long.
 
-Incidents older than the scan window need the larger margin: they have been compared many times, so a chance win is more
-likely.
+Gains are in nats (natural-log units). Incidents older than the scan window need the larger margin: they have been
+compared many times, so a chance win is more likely.
 """
 
 REFRESH_SECONDS = 1.0
@@ -65,7 +72,8 @@ REOPEN_SIGNALS = {"page": AlarmSignal.PAGE_AGAIN, "ticket": AlarmSignal.TICKET_A
 class CanaryDetector:
     """The open alerts, recently closed alerts and candidate scopes for canary failures.
 
-    ``gates`` returns the materiality thresholds that a scope must exceed to page.
+    A candidate is a scope that the latest scan blamed, whether or not it has an incident. ``thresholds_for`` returns
+    the impact that a failure in a given scope needs before it pages.
     """
 
     def __init__(self, gates: Callable[[Mapping[str, str]], PageThresholds] = lambda _: NORMAL_THRESHOLDS) -> None:
@@ -76,7 +84,7 @@ class CanaryDetector:
 
     @property
     def favoured(self) -> list[int]:
-        """The nodes named by the last scan or by an open alert, which the next scan prefers."""
+        """The scopes blamed by the last scan or by an open alert, which the next scan prefers."""
         return sorted({*self.candidates, *(alert.node for alert in self.open)})
 
     def closed_alert_mask(self, context: EvaluationContext) -> NDArray[np.bool_]:
@@ -93,18 +101,18 @@ class CanaryDetector:
         return mask
 
     def track_candidates(self, explanations: tuple[Explanation, ...], context: EvaluationContext) -> None:
-        """Update the candidates from a scan's result, tracking how long each has been named."""
+        """Update the candidates from a scan's result, tracking how long each has been blamed."""
         self.candidates = update_candidates(self.candidates, explanations, self._unexplained_rows(context), context)
 
     def _unexplained_rows(self, context: EvaluationContext) -> Rows:
-        """Return the rows that no open or closed alert accounts for; only these support and date a new explanation."""
+        """Return the rows of attempts that no open or closed alert accounts for; only these count for a new alert."""
         rows = context.rows.compress(~self.closed_alert_mask(context))
         for alert in self.open:
             rows = rows.compress(~affected_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
         return rows
 
     def is_stable(self, node: int, at: float, seconds: float) -> bool:
-        """Return whether the scan has named ``node`` for at least ``seconds`` and at least twice in a row."""
+        """Return whether the scan has blamed the scope ``node`` for at least ``seconds`` and at least twice in a row."""
         candidate = self.candidates.get(node)
         return candidate is not None and candidate.evaluations > 1 and at - candidate.since >= seconds
 
@@ -162,7 +170,8 @@ class CanaryDetector:
             alert.node, alert.connection, alert.side
         )
         is_old = context.at - alert.tally.first_failure_at > SCAN_WINDOW_SECONDS
-        # Successes on a node's other partitions do not add to the partition's gain, but they do rule out the node.
+        # Successes on a storage node's other partitions do not raise the failing partition's gain, but they do show
+        # that the storage node is not at fault.
         node_ruled_out = (alert.kind, e.kind) == ("node", "partition")
         enough = node_ruled_out or improvement >= (RESCOPE_NATS_LATER if is_old else RESCOPE_NATS)
         if not enough or not self.is_stable(e.node, context.at, RESCOPE_STABLE_SECONDS):
@@ -199,7 +208,7 @@ class CanaryDetector:
         if alert.tally.samples < SCOPE_SAMPLES[decision.severity] and not alert.tally.wrong:
             return []  # too few failures to locate the scope
         if self.open and e.gain < context.alone_log_threshold:
-            return []  # the sequential test includes the open incident's failures, so the scan's gain must suffice
+            return []  # the scope's evidence includes the open incident's failures, so the gain alone must suffice
         if e.kind == "observer" and decision.severity == "ticket" and len(alert.tally.bad_hosts) < 2:
             return []  # a single failing host is marked untrusted or has no peer in its zone; it opens no incident
         if self._close_reason(alert, context) is not None:
@@ -225,9 +234,10 @@ class CanaryDetector:
         return self._apply(alert, signal, decision.reason, context)
 
     def _open_slow_burn(self, context: EvaluationContext, *, has_explanations: bool) -> list[IncidentEvent]:
-        """Open an alert for a burn too slow to show in one minute, dated and counted from the test's CUSUM path.
+        """Open an alert for a failure ratio that exceeds the objective but is too low to show within one minute.
 
-        If the scan of the last minute has explanations, only a burn that began before that minute counts.
+        Its start time and counts come from the sequential test's estimate of when the failures began. If the scan of
+        the last minute has explanations, the failures must have begun before that minute.
         """
         burning = context.strongest_slow_burn() or context.worst_burn_rule_match()
         if burning is None:
@@ -261,6 +271,7 @@ class CanaryDetector:
         return self._gates(scope_of(context.cube.nodes[alert.node]))
 
     def _decide(self, alert: ProbeAlert, context: EvaluationContext, rows: Rows | None = None) -> SeverityDecision:
+        """Decide whether an alert deserves a page or a ticket, from its counts and from ``rows`` (default: all)."""
         counts = alert.tally
         return decide_severity(
             SeverityInputs(
@@ -276,7 +287,7 @@ class CanaryDetector:
                 burn_rule=context.burn_rule(alert.node, alert.side),
                 wrong=counts.wrong,
                 wrong_hosts=len(counts.wrong_hosts),
-                by_nodes=all(context.cube.paths[place].node for place in counts.failed_places),
+                by_nodes=all(context.cube.paths[path_index].node for path_index in counts.failed_places),
             )
         )
 
@@ -303,7 +314,8 @@ class CanaryDetector:
     def _is_disproved(self, alert: ProbeAlert, context: EvaluationContext) -> bool:
         """Return whether trusted hosts have reported for long enough to show that the scope is healthy.
 
-        A lack of data does not end an alert.
+        This is for an alert whose failures all came from hosts that are no longer trusted. A lack of data does not end
+        it.
         """
         rows, needed = context.rows, quiet_seconds_needed(alert.returns)
         if not len(context.received_since(context.at - 10)) or context.at - float(rows["received"][0]) < needed:
@@ -389,5 +401,6 @@ class CanaryDetector:
 
 
 def _recount(alert: ProbeAlert, context: EvaluationContext) -> None:
+    """Count an alert's attempts again from the retained rows, starting just before its incident's first failure."""
     since = alert.incident.first_failure_at - 1 if alert.incident else context.since
     alert.recount(context.cube, context.rows, context.failures, since=since)

@@ -1,6 +1,7 @@
-"""Classify a canary incident (its "finding"), and hold the text shown for each finding (pure).
+"""Classify an incident as an outage, a gray failure, wrong answers and so on, and hold the text for each (pure).
 
-The finding combines what canaries saw, what the servers report and what became of the failed requests;
+This classification is called the incident's *finding*. It combines what the canaries saw, what the servers' own metrics
+say, and what the routers report about the failed requests. Servers are *silent* if their metrics cannot be scraped.
 ``docs/reference/scope.md`` has the full table.
 
 | canaries | servers report           | requests                             | finding           |
@@ -39,9 +40,9 @@ SERVER_ERROR = "http_5"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailureBreakdown:
-    """An incident's failed attempts, counted in total, by phase, by reason and by router outcome (``fates``).
+    """An incident's failed attempts, counted in total, by request phase, by reason and by what the router reported.
 
-    ``kind`` is the kind of scope, and ``wrong`` the number of wrong answers.
+    ``kind`` is the kind of scope, such as ``zone``, and ``wrong`` is the number of wrong answers.
     """
 
     kind: str
@@ -66,16 +67,17 @@ def classify_failure(failed: FailureBreakdown, servers: ServerAssessment) -> Fin
 
 
 def _classify_by_requests(failed: FailureBreakdown, servers: ServerAssessment) -> Finding:
-    detailed = sum(failed.phases.values())
+    """Classify by how far the failed requests got, for when the servers' metrics show no problem."""
+    with_phase = sum(failed.phases.values())
     not_sent = sum(n for phase, n in failed.phases.items() if phase in NOT_SENT)
     arrived = sum(n for outcome, n in failed.fates.items() if outcome in ARRIVED)
     not_seen = failed.fates.get(NOT_SEEN, 0)
     errors = sum(n for reason, n in failed.reasons.items() if reason.startswith(SERVER_ERROR))
-    if detailed and not_sent >= MAJORITY * detailed:
+    if with_phase and not_sent >= MAJORITY * with_phase:
         return "never_arrived"
     if not_seen and not_seen > arrived and not_seen + not_sent >= MAJORITY * (not_seen + not_sent + arrived):
         return "never_arrived"
-    if (detailed and errors >= MAJORITY * detailed) or failed.fates.get(SEEN_AND_FAILED, 0) > MAJORITY * max(
+    if (with_phase and errors >= MAJORITY * with_phase) or failed.fates.get(SEEN_AND_FAILED, 0) > MAJORITY * max(
         1, arrived + not_seen
     ):
         return "outage"

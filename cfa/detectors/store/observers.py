@@ -1,7 +1,8 @@
 """Track which canary hosts (observers) are trusted (pure).
 
-A host becomes untrusted ("recused" in stored fields) when its self-check fails, or when it reports failures that
-another host in its zone does not see. Its results are still stored, but not used.
+A broken canary host must not raise an alarm about a healthy service. A host therefore becomes untrusted when its
+self-check fails, or when it reports failures that another host in its zone does not see. Its results are still stored,
+but not used. Stored fields and the API call an untrusted host ``recused``.
 """
 
 from dataclasses import dataclass
@@ -20,7 +21,10 @@ CONFIRMATION_RATIO = 0.2
 
 TRUST_AGAIN_SECONDS = 20.0
 TRUST_AGAIN_SUCCESSES = 46
-"""A contradicted host is trusted again after this long with this many successes and no failure: ln(1/1 %) / 10 %."""
+"""A contradicted host is trusted again after this long with this many successes and no failure.
+
+A host that still failed 10 % of its probes would have under a 1 % chance of 46 successes in a row.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,7 +39,10 @@ class UntrustedHost:
 
 
 class ObserverTrust:
-    """The zone, last report time and trust status of each canary host."""
+    """The zone, last report time and trust status of each canary host.
+
+    ``returned_at`` holds the time at which a host last became trusted again.
+    """
 
     def __init__(self) -> None:
         self.untrusted: dict[str, UntrustedHost] = {}
@@ -49,9 +56,9 @@ class ObserverTrust:
 
     def apply_self_check(self, health: Health, at: float) -> bool:
         """Apply a host's self-check result; return True if the host has just become untrusted."""
-        known = self.untrusted.get(health.host)
+        untrusted = self.untrusted.get(health.host)
         if health.recused:
-            since = known.since if known is not None else at
+            since = untrusted.since if untrusted is not None else at
             self.untrusted[health.host] = UntrustedHost(
                 host=health.host,
                 zone=health.zone,
@@ -59,8 +66,8 @@ class ObserverTrust:
                 reasons=health.reasons,
                 itself=True,
             )
-            return known is None
-        if known is not None and known.itself:
+            return untrusted is None
+        if untrusted is not None and untrusted.itself:
             self._restore_trust(health.host, at)
         return False
 

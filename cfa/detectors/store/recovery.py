@@ -1,7 +1,7 @@
-"""Decide when a canary alert is over (pure).
+"""Decide when an alert about failing probes can be closed (pure).
 
-Closing needs enough time without failures and enough successes. Both requirements grow each time the same failure
-returns (``returns``).
+Closing needs both enough time without a failure and enough successful probes. ``returns`` counts how often the same
+failure has come back soon after closing; each return raises both requirements.
 """
 
 from math import log
@@ -22,14 +22,17 @@ def quiet_seconds_needed(returns: int) -> float:
 
 
 def successes_needed(failure_ratio: float, returns: int = 0, rate_multiplier: float = 1.0) -> float:
-    """Return the successes needed since the last failure to reject "still failing": ln(1/d) / p_clear.
+    """Return how many successes in a row are needed to conclude that the failure is over.
 
-    p_clear is a tenth of the failure ratio, but at least 1/30; a ratio below 1/30 is used as it is. ``rate_multiplier``
-    is the actual probe rate divided by the planned one. With more probes, an ongoing fault shows proportionally more
-    runs of successes per hour, so the error probability d is divided by it.
+    If probes still failed with probability p, then ln(1/d) / p successes in a row would occur with a probability of at
+    most d. For example, p = 10 % and d = 1 % need 46 successes. Here p is a tenth of the alert's failure ratio, but at
+    least 1/30; a failure ratio below 1/30 is used as it is.
+
+    ``rate_multiplier`` is the actual probe rate divided by the planned one. More probes give an ongoing fault more
+    chances to show a lucky run of successes, so d is divided by the multiplier.
     """
-    confidence = CLEAR_CONFIDENCE * CLEAR_CONFIDENCE_PER_RETURN**returns / rate_multiplier
-    return log(1 / confidence) / max(failure_ratio / 10, min(CLEAR_FLOOR, failure_ratio), 1e-9)
+    error_probability = CLEAR_CONFIDENCE * CLEAR_CONFIDENCE_PER_RETURN**returns / rate_multiplier
+    return log(1 / error_probability) / max(failure_ratio / 10, min(CLEAR_FLOOR, failure_ratio), 1e-9)
 
 
 def failure_ratio_upper_bound(successes: int) -> float:
@@ -47,7 +50,10 @@ def clear_reason(
     region_healthy: bool,
     rate_multiplier: float = 1.0,
 ) -> str | None:
-    """Return the reason to close an alert, based on the attempts in its own scope, or None to keep it open."""
+    """Return the reason to close an alert, or None to keep it open.
+
+    ``quiet`` is the seconds since the last failure. The counts cover only the alert's own scope, such as one zone.
+    """
     if quiet < quiet_seconds_needed(returns):
         return None
     if successes >= successes_needed(failure_ratio, returns, rate_multiplier):

@@ -1,17 +1,28 @@
-"""Locate a failure: find the smallest set of scopes that explains the failed canary attempts (pure).
+"""Work out where a failure is, by finding the few scopes that best explain the failed probes (pure).
 
-This is a Bernoulli scan with a description-length penalty over the nodes of the cube (all tracked scopes, see
-:mod:`cfa.statistics.cube`). For a scope S with f failures in n attempts, p̂ = f/n and an allowed failure ratio p0:
+A scope is a part of the system that can be blamed: the region, a zone, an endpoint, a router and so on. Scopes overlap,
+so the same failures can be blamed in many ways. Suppose that 30 of 300 probes fail, and that these 30 are all the
+probes that went through router r1. "The region fails 10 %" is true, but "r1 fails 100 %" fits far better. The scan
+therefore scores every scope by how well it fits, picks the best, sets that scope's attempts aside, and repeats with the
+rest.
 
-    gain(S) = f ln(p̂/p0) + (n − f) ln((1 − p̂)/(1 − p0)) − penalty for naming S
+The score is called the *gain*. It is a log likelihood ratio, in natural-log units (nats), minus a penalty that grows
+with the number of similar scopes, since one of many may look bad by chance. This is a Bernoulli scan with a
+description-length penalty. For f failures in n attempts, p̂ = f/n and an allowed failure ratio p0:
 
-A greedy search (a "peel") picks the best scope, removes the attempts that it explains and repeats. It runs in three
-ways: (A) by greatest gain; (B) by greatest contrast between inside and outside (Kulldorff), accepted by gain; (C) like
-A but without A's first pick, since two faults may explain more than one scope that contains both. Each member of a
-result is then chosen again given the others, and the set with the largest total gain wins. A alone fails with two
-faults, and B alone cannot conclude that everything is failing.
+    gain = f ln(p̂/p0) + (n − f) ln((1 − p̂)/(1 − p0)) − penalty
 
-A zone covers the attempts whose router or storage node is in it; an observer (canary host) covers its own attempts.
+The greedy search runs in three ways, and the result with the largest total gain wins:
+
+1. Pick by greatest gain. On its own, this goes wrong when there are two faults at once.
+2. Pick the scope that differs most from everything outside it (Kulldorff's statistic), if its gain is high enough. On
+   its own, this cannot conclude that everything is failing.
+3. Pick by gain, but forbid the first pick of search 1. Two small scopes may fit better than one that contains both.
+
+The code uses the indices of :class:`cfa.statistics.cube.Cube`. A ``node`` is the index of a scope, and does not mean a
+storage node. A *path* is one combination of canary host, endpoint, operation, router and so on; attempts are counted
+per path. A ``side`` is read or write. A zone's scope covers the attempts whose router or storage node is in that zone,
+and a canary host's scope covers its own attempts.
 """
 
 from collections.abc import Collection
@@ -31,10 +42,10 @@ Mask = NDArray[np.bool_]
 
 MAX_EXPLANATIONS = 4
 MIN_GAIN = 3.0
-"""The minimum gain, in nats, of an explanation chosen by gain; if even the best has less, the scope is unknown."""
+"""The minimum gain of a scope picked by gain. If even the best scope has less, the failure's location is unknown."""
 
 MIN_CONTRAST_GAIN = 8.0
-"""The minimum gain against p0, in nats, of an explanation chosen by contrast."""
+"""The minimum gain of a scope picked by its contrast with the attempts outside it."""
 
 ALTERNATIVES = 2
 """The number of first picks that are excluded in turn, to see whether the search does better without them."""
@@ -43,7 +54,10 @@ REFINEMENT_NATS = log(3) + 1.0
 """The penalty for each qualifier such as "only fresh" or "only writes": three choices, plus a bias against them."""
 
 MIN_OTHER_ATTEMPTS, MAX_OTHER_FAILURE_RATIO = 3, 0.05
-"""A node is healthy if its other partitions have this many attempts and at most this fraction of its failures."""
+"""The limits for blaming one partition rather than the storage node that holds it.
+
+The storage node's other partitions must have at least this many attempts, and at most this fraction of its failures.
+"""
 
 MIN_PATH_FAILURES = 10
 """The failures needed to blame the network path from a zone to a storage node, rather than the node or a partition."""
@@ -68,7 +82,8 @@ OPERATIONS: tuple[str | None, ...] = (None, *SIDES)
 class Explanation:
     """A scope blamed for failures, with its counts and gain in this scan.
 
-    It is a cube node, optionally narrowed to one connection type or one side (read or write).
+    ``node`` is the scope's index in the cube, and ``kind`` its type, such as ``zone``. ``connection`` and ``side``
+    narrow it to one connection type, or to reads or writes; None means both.
     """
 
     node: int
@@ -86,7 +101,7 @@ ExplanationSet = tuple[Explanation, ...]
 def scope_mask(
     cube: Cube, places: NDArray[np.int32], node: int, connection: str | None, side: str | None
 ) -> NDArray[np.bool_]:
-    """Return a boolean mask of the ``places`` (path indices) that lie within an explanation's scope."""
+    """Return a boolean mask of the paths that lie in the scope ``node`` and match ``connection`` and ``side``."""
     mask = cube.node_mask(node, places)
     if connection is not None:
         mask &= cube.fresh[places] == (connection == Connection.FRESH)
@@ -100,18 +115,21 @@ def affected_mask(
 ) -> NDArray[np.bool_]:
     """Return :func:`scope_mask` plus the multi-partition requests that a failure of this scope would also break."""
     mask = scope_mask(cube, places, node, connection, side)
-    family, values = cube.nodes[node]
-    if family == "partition":
+    kind, values = cube.nodes[node]
+    if kind == "partition":
         mask |= cube.multi_partition[places] & cube.node_mask(cube.node_index(("table", values[:1])), places)
-    elif family == "node":
+    elif kind == "node":
         mask |= cube.multi_partition[places]
-    elif family == "path":
+    elif kind == "path":
         mask |= cube.multi_partition[places] & cube.node_mask(cube.node_index(("zone", values[:1])), places)
     return mask
 
 
 class ScopeScan:
-    """One scan over the failure and attempt counts of each path; a new one is built for every evaluation."""
+    """One search for the failing scopes; a new one is built for every evaluation.
+
+    ``f`` and ``n`` hold the failures and the attempts of each path, and ``p0`` is the allowed failure ratio.
+    """
 
     def __init__(
         self,
@@ -125,27 +143,28 @@ class ScopeScan:
         favoured: Collection[int] = (),
         excluded_kinds: Collection[str] = (),
     ) -> None:
-        """Precompute the counts and penalties of all nodes.
+        """Precompute the counts and penalties of all scopes.
 
-        ``meanwhile`` counts the attempts between the first failure and the last. ``favoured`` nodes were the previous
-        result. Scope kinds in ``excluded_kinds`` cannot be chosen.
+        ``failures`` and ``attempts`` have one element per path. So has ``attempts_while_failing``, which counts only
+        the attempts between the first failure and the last. The ``favoured`` scopes were the previous scan's result and
+        get a bonus. Scope kinds in ``excluded_kinds`` cannot be picked.
         """
         self.cube, self.p0, self._favoured = cube, allowed, list(favoured)
         self._excluded_ranks = [RANK[kind] for kind in excluded_kinds]
         self.places, self.f, self.n = places, failures, attempts
         self._meanwhile = attempts if meanwhile is None else meanwhile
         self._cells = (2 * (~cube.fresh[places]).astype(np.int64) + cube.side[places])[:, None]
-        members = cube.membership[places].astype(np.int64)
+        scopes_of_path = cube.membership[places].astype(np.int64)
         self._size = len(cube.nodes)
-        self._slots = np.where(members == NO_NODE, self._size, members) * 4 + self._cells
-        self._order = np.array([RANK.get(family, -1) for family, _ in cube.nodes], np.int64)
+        self._slots = np.where(scopes_of_path == NO_NODE, self._size, scopes_of_path) * 4 + self._cells
+        self._order = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
         self._totals = self._count(np.ones(len(places), np.bool_))
         self._penalty = self._compute_penalties()
 
     def explain(self) -> ExplanationSet:
         """Return the set of explanations with the largest total gain, best first.
 
-        Each node appears at most once, because it corresponds to one incident.
+        Each scope appears at most once, because it corresponds to one incident.
         """
         solutions = [self._greedy_search(), self._greedy_search(contrast=True)]
         if solutions[0]:
@@ -158,10 +177,11 @@ class ScopeScan:
         return tuple(by_node.values())
 
     def _total_gain(self, solution: ExplanationSet) -> float:
-        """Return a set's total gain.
+        """Return the total gain of a set of explanations.
 
-        The bonus for the previous result applies once, and only if the set includes all of it. That lets one region
-        replace five failing services.
+        The bonus for matching the previous result counts once per set, and only if the set contains every previous
+        scope that still has failures. If it counted once per scope, five services that were blamed before would collect
+        five bonuses, and the single explanation "the region is failing" could not win against them.
         """
         previous = {node for node in self._favoured if self._totals[0][node, 0, 0]}
         named = [e.node for e in solution]
@@ -174,12 +194,12 @@ class ScopeScan:
         The operation ``write`` becomes the region's writes. A service's only table, or a zone with only one service,
         becomes that service.
         """
-        family, values = self.cube.nodes[e.node]
+        own_kind, values = self.cube.nodes[e.node]
         attempts = self._totals[1][:, 0, 0]
         equivalents: list[int] = []
-        if family == "table" and "/" in values[0]:
+        if own_kind == "table" and "/" in values[0]:
             equivalents = [self.cube.node_index(("service", (values[0].partition("/")[0],)))]
-        elif family == "zone":
+        elif own_kind == "zone":
             equivalents = [
                 i
                 for i, (kind, node_values) in enumerate(self.cube.nodes)
@@ -221,7 +241,7 @@ class ScopeScan:
         return solutions
 
     def _greedy_search(self, *, contrast: bool = False, without: Collection[int] = ()) -> ExplanationSet:
-        """Repeatedly pick the best explanation of the remaining attempts; the first pick may not be in ``without``."""
+        """Pick the best explanation, set its attempts aside, and repeat; the first pick may not be in ``without``."""
         remaining = np.ones(len(self.places), np.bool_)
         chosen: list[Explanation] = []
         while len(chosen) < MAX_EXPLANATIONS and self.f[remaining].sum():
@@ -251,6 +271,7 @@ class ScopeScan:
         return tuple(refined)
 
     def _mask(self, e: Explanation) -> Mask:
+        """Return a mask of the paths whose failures this explanation accounts for."""
         return affected_mask(self.cube, self.places, e.node, e.connection, e.side)
 
     def _narrow_to_partition(self, e: Explanation, remaining: Mask) -> Explanation:
@@ -276,9 +297,9 @@ class ScopeScan:
             or f[others].sum() > MAX_OTHER_FAILURE_RATIO * f.sum()
         ):
             return e
-        c, s = CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
+        connection_index, side_index = CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
         rows = remaining & scope_mask(self.cube, self.places, worst, e.connection, e.side)
-        gain, failures, attempts = self._score(rows, worst, c, s)
+        gain, failures, attempts = self._score(rows, worst, connection_index, side_index)
         if gain < MIN_GAIN:
             return e
         return replace(
@@ -286,13 +307,13 @@ class ScopeScan:
         )  # only a more precise name, so the gain must not increase
 
     def _score(self, inside: Mask, node: int, c: int, s: int) -> tuple[float, int, int]:
-        """Return the gain, failures and attempts of an explanation on the rows ``inside``."""
+        """Return the gain, failures and attempts of an explanation, counting only the paths in the mask ``inside``."""
         f, n = int(self.f[inside].sum()), int(self.n[inside].sum())
         ratio = float(_log_ratio(np.array([float(f)]), np.array([float(n)]), self.p0)[0])
         return ratio - float(self._penalty[node, c, s]), f, n
 
     def _remaining_counts(self, remaining: Mask) -> tuple[Floats, Floats]:
-        """Return remaining failures and attempts by node, connection (any/fresh/pooled) and side (any/read/write)."""
+        """Return the failures and attempts of the ``remaining`` paths, in the layout of :meth:`_count`."""
         removed = ~remaining
         if removed.any() and 2 * removed.sum() < len(removed):
             f, n = self._count(removed)
@@ -300,22 +321,30 @@ class ScopeScan:
         return self._count(remaining) if removed.any() else self._totals
 
     def _count(self, rows: Mask) -> tuple[Floats, Floats]:
-        slots, length = self._slots[rows].ravel(), 4 * (self._size + 1)
+        """Sum the failures and the attempts of the selected paths into two ``[scope, connection, side]`` arrays.
+
+        The connection axis is (both, fresh, pooled), and the side axis is (both, read, write).
+        """
+        bins, length = self._slots[rows].ravel(), 4 * (self._size + 1)
         width = self._slots.shape[1]
         tables = []
         for counts in (self.f, self.n):
-            flat = np.bincount(slots, np.repeat(counts[rows], width), length)
-            cells = flat.reshape(-1, 2, 2)[: self._size]
-            cells = np.concatenate([cells.sum(axis=1, keepdims=True), cells], axis=1)
-            tables.append(np.concatenate([cells.sum(axis=2, keepdims=True), cells], axis=2))
+            flat = np.bincount(bins, np.repeat(counts[rows], width), length)
+            sums = flat.reshape(-1, 2, 2)[: self._size]
+            sums = np.concatenate([sums.sum(axis=1, keepdims=True), sums], axis=1)
+            tables.append(np.concatenate([sums.sum(axis=2, keepdims=True), sums], axis=2))
         return tables[0], tables[1]
 
     def _compute_penalties(self) -> Floats:
-        """Return each explanation's penalty: ln(family size) + ln(families + 1) + qualifiers; infinite if excluded."""
-        family_sizes = np.bincount(
+        """Return the penalty of every possible explanation, as a ``[scope, connection, side]`` array.
+
+        It is ln(scopes of the same kind) + ln(kinds + 1), plus a charge for each qualifier such as "only writes". It is
+        infinite for a scope that must not be picked.
+        """
+        scopes_per_kind = np.bincount(
             self._order[(self._totals[1][:, 0, 0] > 0) & (self._order >= 0)], minlength=len(KINDS)
         )
-        base = np.log(np.maximum(family_sizes, 1))[np.maximum(self._order, 0)] + log(len(KINDS) + 1)
+        base = np.log(np.maximum(scopes_per_kind, 1))[np.maximum(self._order, 0)] + log(len(KINDS) + 1)
         base[self._order == RANK[OPERATION_KIND]] += OPERATION_PENALTY_NATS
         base[self._favoured] -= FAVOUR_NATS
         base[(self._order < 0) | np.isin(self._order, self._excluded_ranks)] = np.inf
@@ -325,6 +354,7 @@ class ScopeScan:
     def _best_explanation(
         self, remaining: Mask, *, contrast: bool = False, without: Collection[int] = ()
     ) -> Explanation | None:
+        """Return the best explanation of the ``remaining`` paths, or None if no scope has a positive gain."""
         f, n = self._remaining_counts(remaining)
         gains = _log_ratio(f, n, self.p0) - self._penalty
         gains[(self._order == RANK["path"])[:, None, None] & (f < MIN_PATH_FAILURES)] = -np.inf
@@ -333,17 +363,19 @@ class ScopeScan:
         score[list(without)] = -np.inf
         if not np.isfinite(score).any():
             return None
-        # Break ties by the order of kinds, then unqualified before qualified, then the older node.
+        # Break ties by the order of kinds, then unqualified before qualified, then the scope that was seen first.
         ties = np.argwhere(score >= score.max() - 1e-6)
-        node, c, s = min(ties.tolist(), key=lambda i: (self._order[i[0]], i[1] > 0, i[2] > 0, i))
+        node, connection_index, side_index = min(
+            ties.tolist(), key=lambda i: (self._order[i[0]], i[1] > 0, i[2] > 0, i)
+        )
         best = Explanation(
             node=node,
             kind=self.cube.nodes[node][0],
-            connection=CONNECTIONS[c],
-            side=OPERATIONS[s],
-            failures=int(f[node, c, s]),
-            attempts=int(n[node, c, s]),
-            gain=float(gains[node, c, s]),
+            connection=CONNECTIONS[connection_index],
+            side=OPERATIONS[side_index],
+            failures=int(f[node, connection_index, side_index]),
+            attempts=int(n[node, connection_index, side_index]),
+            gain=float(gains[node, connection_index, side_index]),
         )
         return self._narrow_to_partition(best, remaining) if best.kind == "node" else best
 
@@ -361,7 +393,10 @@ def _log_ratio(f: Floats, n: Floats, p0: float) -> Floats:
 
 
 def _contrast(f: Floats, n: Floats, total_f: float, total_n: float) -> Floats:
-    """Return Kulldorff's statistic (two ratios, inside and outside, against one); −∞ unless inside is worse."""
+    """Return Kulldorff's statistic for each scope, or −∞ unless it fails more often than everything outside it.
+
+    The statistic measures how much better separate failure ratios for inside and outside fit than a single ratio.
+    """
     out_f, out_n = total_f - f, total_n - n
     p_in, p_out, p_all = f / np.maximum(n, 1), out_f / np.maximum(out_n, 1), total_f / max(total_n, 1)
     inside = _xlog(f, p_in) + _xlog(n - f, 1 - p_in)

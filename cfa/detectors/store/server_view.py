@@ -1,8 +1,12 @@
-"""Compare the servers' own metrics with canary failures, to decide on which side a failure lies (pure).
+"""Compare the servers' own metrics with the canaries' failures, to tell whether the servers notice them (pure).
+
+The result is an incident's *side*: ``client`` if only the canaries see the failure, ``server`` if only the servers do,
+and otherwise ``both``. The servers are routers and storage nodes. They are *silent* if their metrics cannot be scraped.
+A *phase* is the step at which a request failed, such as DNS or TLS.
 
 | canaries | servers say | side     | meaning                                        |
 |----------|-------------|----------|------------------------------------------------|
-| bad      | ok          | client   | gray failure: DNS, TLS, path, deadline         |
+| bad      | ok          | client   | gray failure: DNS, TLS, network, deadline      |
 | bad      | bad, silent | both     | the service; silent: requests never arrive     |
 | ok       | bad         | server   | masked by retries, or not probed by canaries   |
 | bad      | unknown     | by phase | DNS and TLS fail before a server can know      |
@@ -118,7 +122,10 @@ class ServersView:
     def _counts(
         self, scope: Mapping[str, str], since: float, excluded_scopes: Sequence[Mapping[str, str]]
     ) -> tuple[int, int]:
-        """Return the failed and valid requests of routers or of nodes, whichever saw more failures; never both."""
+        """Return (failed, total) requests as counted by the routers or by the storage nodes, whichever failed more.
+
+        The two are never added, because a request passes through both.
+        """
         views, within = [], [c for c in self.recent_counts if c.at > since and _matches(c, scope)]
         for other in excluded_scopes:
             within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
@@ -178,6 +185,7 @@ def _fraction_in_phases(phases: Mapping[str | None, int], among: frozenset[str])
 
 
 def _is_target_in_scope(target: TargetState, scope: Mapping[str, str]) -> bool:
+    """Return whether a server's health matters for ``scope``; the key ``from`` selects the routers of a zone."""
     if "from" in scope:
         return target.role == "router" and target.zone == scope["from"]
     for name in ("router", "node"):
@@ -189,6 +197,7 @@ def _is_target_in_scope(target: TargetState, scope: Mapping[str, str]) -> bool:
 
 
 def _matches(counted: ScrapedCounts, scope: Mapping[str, str]) -> bool:
+    """Return whether a server's counts lie within ``scope``."""
     if "from" in scope:
         return counted.by_router and counted.zone == scope["from"]
     name = scope.get("router") or scope.get("node")
