@@ -91,7 +91,7 @@ class Mute:
         return replace(self, starts_at=start, ends_at=start + seconds)
 
     def is_planned(self, at: float) -> bool:
-        """Return whether the mute starts in the future or repeats; its times then stay put when the clock is corrected."""
+        """Return whether the mute starts in the future or repeats; a clock correction must not shift its times."""
         return self.starts_at > at or self.over_at == inf
 
     def is_active(self, at: float) -> bool:

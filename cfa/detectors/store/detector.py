@@ -112,7 +112,7 @@ class CanaryDetector:
         return rows
 
     def is_stable(self, node: int, at: float, seconds: float) -> bool:
-        """Return whether the scan has blamed the scope ``node`` for at least ``seconds`` and at least twice in a row."""
+        """Return whether the scan has blamed scope ``node`` for at least ``seconds`` and twice or more in a row."""
         candidate = self.candidates.get(node)
         return candidate is not None and candidate.evaluations > 1 and at - candidate.since >= seconds
 
