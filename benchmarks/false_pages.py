@@ -154,7 +154,7 @@ class Fleet:
                 run=run,
                 span=last - since,
                 burned=budget_burned(bad, bad + good, self.allowed, 1.0),
-                foreseen=projected_budget_burn(course, self.allowed),
+                projected_burn=projected_budget_burn(course, self.allowed),
             )
         )
 

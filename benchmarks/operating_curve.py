@@ -191,7 +191,7 @@ class Ours:
                 run=latest_failure_run(seconds[seen], goods[seen], bads[seen], now),
                 span=now - since,
                 burned=budget_burned(bad, bad + good, self.p0, float(HOSTS)),
-                foreseen=projected_budget_burn(course, self.p0),
+                projected_burn=projected_budget_burn(course, self.p0),
             )
         )
         return decision.severity == "page"

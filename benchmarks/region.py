@@ -59,7 +59,7 @@ class Region:
         settings = {"false_pages_per_year": 1.0, "objectives": {"default": objective}}
         self._judgement = Evaluator(CfaConfig.model_validate(settings))
         # One region of a large fleet: the threshold is that of 10,000 nodes with one probe a second each.
-        self._judgement.intake.evidence.updates_per_year = lambda: FLEET_UPDATES_PER_SECOND * SECONDS_PER_YEAR  # type: ignore[method-assign]
+        self._judgement.statistics.evidence.updates_per_year = lambda: FLEET_UPDATES_PER_SECOND * SECONDS_PER_YEAR  # type: ignore[method-assign]
         self._due: list[tuple[float, int, str, Any]] = []
         self._order = itertools.count()
         self._well: dict[str, dict[tuple[Series, int], int]] = {zone: {} for zone in ZONES}
@@ -146,7 +146,7 @@ class Region:
         )  # fmt: skip
         events = self._judgement.step(entry)
         if self.evident_at == float("inf") and at >= 0:
-            intake = self._judgement.intake
+            intake = self._judgement.statistics
             if float(intake.evidence.log_evidence().max()) >= intake.evidence.log_threshold(1.0):
                 self.evident_at = at
         for event in events:

@@ -55,9 +55,9 @@ class OpenLoop(Generic[P]):
             if self._timer is not None:
                 self._timer.cancel()
 
-    def _run_due(self, loop: asyncio.AbstractEventLoop, over: "asyncio.Future[None]") -> None:
+    def _run_due(self, loop: asyncio.AbstractEventLoop, stopped: "asyncio.Future[None]") -> None:
         """Start the due probes and set the timer for the next. A callback costs half as much as a sleeping task."""
-        if over.done():  # cancelled just now, when this callback was already due
+        if stopped.done():  # cancelled just now, when this callback was already due
             return
         ready, now = self._ready, monotonic()
         try:
@@ -68,10 +68,10 @@ class OpenLoop(Generic[P]):
                 now = monotonic()
             next_at = ready[0][0] if ready else min(schedule.next_at for schedule in self._schedules)
         except Exception as error:  # noqa: BLE001 -- re-raised in run()
-            over.set_exception(error)
+            stopped.set_exception(error)
             return
         # uvloop rounds timers to milliseconds. Add half of one, or it wakes early and spins.
-        self._timer = loop.call_later(max(0.0, next_at - now) + 0.0005, self._run_due, loop, over)
+        self._timer = loop.call_later(max(0.0, next_at - now) + 0.0005, self._run_due, loop, stopped)
 
     def _prepare_upcoming(self, now: float) -> None:
         ticks: list[Tick] = []

@@ -32,7 +32,7 @@ from canary.kinds.dynamodb.history import WriteHistory
 from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.replication_lag import exchange_heartbeats
 from canary.kinds.dynamodb.sdk_stream import SdkStream
-from canary.kinds.dynamodb.store import open_store, renewed_secret
+from canary.kinds.dynamodb.store import build_probed_table, renewed_secret
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.counts import ResultCounts
 from canary.reporting.metrics import Metrics
@@ -57,7 +57,7 @@ class Ports:
     faults that a drill has injected, by id.
     """
 
-    way: Callable[[CanaryConfig, Host, str, Secret], ResultTransport] = build_result_transport
+    build_transport: Callable[[CanaryConfig, Host, str, Secret], ResultTransport] = build_result_transport
     confirmations: Callable[[CanaryConfig, Secret], Sequence[ConfirmationSource]] = confirmation_sources
     serve: Callable[[AdminServer, str, int, Callable[[], None]], Coroutine[Any, Any, None]] = AdminServer.run
     faults: dict[str, Fault] = field(default_factory=dict)
@@ -109,17 +109,17 @@ class Process:
         self._faults = ports.faults
         self._paths = PathMap(config)
         self._metrics = Metrics(CollectorRegistry())
-        self._ticker = LagTicker()
+        self._lag_ticker = LagTicker()
         _secret(config, "secret_access_key_file")  # report a missing file even if no endpoint needs it
         clients: list[HttpClient] = []
         """The clients of all hosts, any of which may be used to discover partition keys."""
-        self._stores = tuple(open_store(table, config, clients) for table in tables(config))
+        self._tables = tuple(build_probed_table(table, config, clients) for table in tables(config))
         self._hosts = [self._build_host(host) for host in self._all_hosts if host.zone == zone]
-        self._checks = {
+        self._check_runners = {
             components.host.name: CheckRunner(config.checks, components.host, components.network, components.resolver)
             for components in self._hosts
         }
-        clients += [components.asker for components in self._hosts]
+        clients += [components.client for components in self._hosts]
         self._metrics.export_confirmation_counts([components.confirmer.counts for components in self._hosts])
 
     def _build_host(self, host: Host) -> HostComponents:
@@ -128,7 +128,7 @@ class Process:
         network = Network(Component(host.name, host.zone, "canary"), self._faults, self._paths, boot_id)
         resolver, pool, counts = Resolver(config.resolver, config.domain_resolvers), ConnectionPool(), ResultCounts()
         clock = Clock(lambda: network.skew_seconds)
-        transport = self._ports.way(config, host, boot_id, _secret(config, "collector_token_file"))
+        transport = self._ports.build_transport(config, host, boot_id, _secret(config, "collector_token_file"))
         reporter, selfcheck = self._build_reporting(host, network, clock, counts, transport)
         history = WriteHistory(
             boot_id,
@@ -141,7 +141,7 @@ class Process:
             clock=clock,
             paths=self._paths,
             counts=counts,
-            ticker=self._ticker,
+            ticker=self._lag_ticker,
             metrics=self._metrics,
             selfcheck=selfcheck,
             flush_now=reporter.flush_now,
@@ -149,21 +149,21 @@ class Process:
         return HostComponents(
             config=config,
             host=host,
-            everyone=self._all_hosts,
+            all_hosts=self._all_hosts,
             history=history,
             resolver=resolver,
             pool=pool,
-            asker=HttpClient(resolver, network, pool, tls_context(str(config.ca_file) if config.ca_file else None)),
+            client=HttpClient(resolver, network, pool, tls_context(str(config.ca_file) if config.ca_file else None)),
             clock=clock,
-            stores=self._stores,
+            tables=self._tables,
             network=network,
             recorder=recorder,
             quarantine=Quarantine(config.extra_probes_per_second),
             confirmer=Confirmer(host.zone, cells(config), config.confirm_probes_per_minute),
             close_watch=CloseWatch(config.close_probes_per_second),
             rechecks=_build_rechecks(config),
-            confirmations=self._ports.confirmations(config, _secret(config, "collector_token_file")),
-            way=transport,
+            confirmation_sources=self._ports.confirmations(config, _secret(config, "collector_token_file")),
+            transport=transport,
             reporter=reporter,
             selfcheck=selfcheck,
             metrics=self._metrics,
@@ -187,7 +187,7 @@ class Process:
             host.zone,
             network=network,
             clock=clock,
-            ticker=self._ticker,
+            ticker=self._lag_ticker,
             loopback_port=self._loopback_port,
             echoes=config.echoes(host.zone),
             on_change=reporter.flush_now,
@@ -203,10 +203,10 @@ class Process:
         async with asyncio.TaskGroup() as group:
             host, port = self._config.admin_host, self._config.admin_port(self._zone)
             group.create_task(self._ports.serve(admin, host, port, listening.set))
-            group.create_task(self._ticker.run())
+            group.create_task(self._lag_ticker.run())
             await listening.wait()
             logger.info("%s listens on %s:%d", self._zone, host, port)
-            for probed_table in self._stores:
+            for probed_table in self._tables:
                 group.create_task(probed_table.keys.run())
                 if probed_table.table.other_regions:
                     group.create_task(exchange_heartbeats(self._hosts[0], probed_table))
@@ -216,14 +216,14 @@ class Process:
             for components in self._hosts:
                 group.create_task(components.selfcheck.run())
                 group.create_task(components.reporter.run())
-                group.create_task(Worker(components, self._checks[components.host.name]).run())
+                group.create_task(Worker(components, self._check_runners[components.host.name]).run())
             group.create_task(self._report_absence())
             group.create_task(self._update_gauges())
             group.create_task(self._signal_ready(ready))
 
     def _not_ready_reason(self) -> str | None:
         """Return the reason that the process is not ready yet, or None if it is."""
-        unknown = [f"{s.table.label}: {s.keys.problem}" for s in self._stores if not s.keys.found.is_set()]
+        unknown = [f"{s.table.label}: {s.keys.problem}" for s in self._tables if not s.keys.found.is_set()]
         if unknown:
             return f"no keys planned: the target does not answer yet ({'; '.join(unknown)})"
         silent = [components.host.name for components in self._hosts if not components.reporter.acknowledged.is_set()]
@@ -234,13 +234,15 @@ class Process:
 
         They are counted as unobserved (neither good nor bad), so that the gap does not look healthy.
         """
-        for probed_table in self._stores:
+        for probed_table in self._tables:
             await probed_table.keys.planned.wait()
         for components in self._hosts:
-            components.way.report_absence(self._config, components.host, len(self._all_hosts), components.clock.wall())
+            components.transport.report_absence(
+                self._config, components.host, len(self._all_hosts), components.clock.wall()
+            )
 
     async def _signal_ready(self, ready: asyncio.Event) -> None:
-        for probed_table in self._stores:
+        for probed_table in self._tables:
             await probed_table.keys.found.wait()
         for components in self._hosts:
             await components.reporter.acknowledged.wait()
@@ -251,18 +253,18 @@ class Process:
         """Update the Prometheus gauges every second."""
         while True:
             for components in self._hosts:
-                self._metrics.queue.labels(components.host.name).set(len(components.way.spool))
-                self._metrics.in_doubt.labels(components.host.name).set(components.way.spool.in_doubt)
+                self._metrics.queue.labels(components.host.name).set(len(components.transport.spool))
+                self._metrics.in_doubt.labels(components.host.name).set(components.transport.spool.in_doubt)
                 self._metrics.quarantined.labels(components.host.name).set(len(components.quarantine))
                 self._metrics.recused.labels(components.host.name).set(components.selfcheck.recused)
             self._metrics.partitions.set(
-                sum(len(probed_table.keys.keys) for probed_table in self._stores if probed_table.keys.found.is_set())
+                sum(len(probed_table.keys.keys) for probed_table in self._tables if probed_table.keys.found.is_set())
             )
             self._metrics.freshness.clear()
-            for probed_table in self._stores:
+            for probed_table in self._tables:
                 for source, age in probed_table.freshness.ages.items():
                     self._metrics.freshness.labels(probed_table.table.label, source).set(age)
-            self._metrics.loop_lag.set(self._ticker.worst_ms("metrics") / 1000)
+            self._metrics.loop_lag.set(self._lag_ticker.worst_ms("metrics") / 1000)
             await asyncio.sleep(1.0)
 
     def close(self) -> None:
@@ -270,7 +272,7 @@ class Process:
         self._loopback.close()
         for components in self._hosts:
             components.pool.close()
-            self._checks[components.host.name].close()
+            self._check_runners[components.host.name].close()
             components.resolver.close()
 
 

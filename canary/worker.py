@@ -40,30 +40,34 @@ Spawn = Callable[[Coroutine[Any, Any, None]], object]
 class Worker:
     """Runs all probe loops of one canary host."""
 
-    def __init__(self, parts: HostComponents, runner: CheckRunner) -> None:
-        self._parts = parts
-        self._runner = runner
-        self._checks = {check.name: check for check in parts.config.checks}
+    def __init__(self, components: HostComponents, runner: CheckRunner) -> None:
+        self._components = components
+        self._check_runner = runner
+        self._checks = {check.name: check for check in components.config.checks}
         self._quarantine_wakeup = asyncio.Event()
         self._close_watch_wakeup = asyncio.Event()
         self._recheck_wakeup = asyncio.Event()
         self._extra_number = itertools.count()
-        self._probes: dict[str, TableProber] = {}
+        self._prober_by_endpoint: dict[str, TableProber] = {}
         """The prober of each endpoint's table, added once the table has partition keys to probe."""
 
     async def run(self) -> None:
         """Run until cancelled. Checks start at once, and table probes once their partition keys are chosen."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._run_checks(group.create_task))
-            group.create_task(self._run_watch(self._parts.rechecks, self._recheck_wakeup, group.create_task))
-            for source in self._parts.confirmations:
+            group.create_task(
+                self._run_extra_probes(self._components.rechecks, self._recheck_wakeup, group.create_task)
+            )
+            for source in self._components.confirmation_sources:
                 group.create_task(source.run(lambda request: self._on_confirmation_request(group.create_task, request)))
-            group.create_task(self._run_watch(self._parts.close_watch, self._close_watch_wakeup, group.create_task))
+            group.create_task(
+                self._run_extra_probes(self._components.close_watch, self._close_watch_wakeup, group.create_task)
+            )
             group.create_task(self._run_quarantine())
             group.create_task(self._refresh())
-            for probed_table in self._parts.stores:
+            for probed_table in self._components.tables:
                 group.create_task(self._run_table_probes(probed_table, group.create_task))
-                group.create_task(remove_old_items(self._parts, probed_table))
+                group.create_task(remove_old_items(self._components, probed_table))
 
     async def _run_checks(self, spawn: Spawn) -> None:
         def start(tick: Tick) -> None:
@@ -72,13 +76,13 @@ class Worker:
         schedules = self._schedules(self._checks)
         await OpenLoop(schedules, prepare=lambda tick: tick, start=start, missed=self._record_missed).run()
 
-    async def _run_table_probes(self, store: ProbedTable, spawn: Spawn) -> None:
-        await store.keys.planned.wait()
+    async def _run_table_probes(self, probed_table: ProbedTable, spawn: Spawn) -> None:
+        await probed_table.keys.planned.wait()
         prober, names = (
-            TableProber(self._parts, store, spawn, self._quarantine_wakeup.set),
-            {e.name for e in store.table.endpoints},
+            TableProber(self._components, probed_table, spawn, self._quarantine_wakeup.set),
+            {e.name for e in probed_table.table.endpoints},
         )
-        self._probes |= dict.fromkeys(names, prober)
+        self._prober_by_endpoint |= dict.fromkeys(names, prober)
         try:
             await OpenLoop(
                 self._schedules(names), prepare=prober.prepare, start=prober.start, missed=self._record_missed
@@ -88,9 +92,9 @@ class Worker:
 
     def _schedules(self, names: Container[str]) -> list[Schedule]:
         """Return the schedules of the cells that belong to these endpoints or checks."""
-        components, now, schedules = self._parts, monotonic(), []
+        components, now, schedules = self._components, monotonic(), []
         for group in groups(components.config):
-            group_phases = phases(len(group.cells), len(components.everyone), components.host.rank)
+            group_phases = phases(len(group.cells), len(components.all_hosts), components.host.rank)
             selected = [
                 (cell, phase) for cell, phase in zip(group.cells, group_phases, strict=True) if cell.endpoint in names
             ]
@@ -106,42 +110,42 @@ class Worker:
         return schedules
 
     def _record_missed(self, missed: Missed) -> None:
-        self._parts.recorder.unobserved(missed.cell, missed.intended, "late", missed.count)
+        self._components.recorder.unobserved(missed.cell, missed.intended, "late", missed.count)
 
     async def _refresh(self) -> None:
         """Periodically re-resolve the addresses used for pooled attempts."""
-        components, seconds = self._parts, self._parts.config.deadline_seconds
+        components, seconds = self._components, self._components.config.deadline_seconds
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
-            table_refreshes = (components.asker.refresh(endpoint, seconds) for endpoint in components.config.endpoints)
-            await asyncio.gather(*table_refreshes, self._runner.refresh(seconds))
+            table_refreshes = (components.client.refresh(endpoint, seconds) for endpoint in components.config.endpoints)
+            await asyncio.gather(*table_refreshes, self._check_runner.refresh(seconds))
 
     async def _run_quarantine(self) -> None:
         """Start the quarantine's extra probes, sleeping while it is empty."""
-        quarantine = self._parts.quarantine
+        quarantine = self._components.quarantine
         while True:
             if not len(quarantine):
                 self._quarantine_wakeup.clear()
                 await self._quarantine_wakeup.wait()
             quarantine.retain_keys(
-                frozenset(key for probed_table in self._parts.stores for key in probed_table.keys.keys)
+                frozenset(key for probed_table in self._components.tables for key in probed_table.keys.keys)
             )
             now = monotonic()
             for target in quarantine.due(now):
-                prober = self._probes[target.cell.endpoint]
+                prober = self._prober_by_endpoint[target.cell.endpoint]
                 probe = prober.prepare(Tick(target.cell, next(self._extra_number), now), target)
                 if probe is not None:
                     prober.start(probe)
             await asyncio.sleep(QUARANTINE_POLL_SECONDS)
 
-    async def _run_watch(self, watch: CloseWatch | Rechecks, failed: asyncio.Event, spawn: Spawn) -> None:
+    async def _run_extra_probes(self, scheduler: CloseWatch | Rechecks, wakeup: asyncio.Event, spawn: Spawn) -> None:
         """Start the extra probes that ``scheduler`` plans after a failure. While it has none, wait for ``wakeup``."""
         while True:
-            if not len(watch):
-                failed.clear()
-                await failed.wait()
+            if not len(scheduler):
+                wakeup.clear()
+                await wakeup.wait()
             now = monotonic()
-            for confirmation in watch.due(now):
+            for confirmation in scheduler.due(now):
                 self._start_confirmation(spawn, confirmation, now)
             await asyncio.sleep(WATCH_POLL_SECONDS)
 
@@ -151,22 +155,22 @@ class Worker:
         If another zone saw it, probe the same cell at once. If it concerns a table, also watch the cell closely for a
         while.
         """
-        now, confirmer = monotonic(), self._parts.confirmer
-        prober = self._probes.get(request.endpoint)
+        now, confirmer = monotonic(), self._components.confirmer
+        prober = self._prober_by_endpoint.get(request.endpoint)
         confirmation = confirmer.accept(request, prober.keys if prober else (), now)
         if confirmation is not None:
             self._start_confirmation(spawn, confirmation, now)
         cell = confirmer.cell(request)
         if cell is not None and cell.operation is not OperationClass.CHECK:
-            self._parts.close_watch.failed(cell, request.address, now)
+            self._components.close_watch.failed(cell, request.address, now)
             self._close_watch_wakeup.set()
 
     def _start_confirmation(self, spawn: Spawn, confirmation: Confirmation, now: float) -> None:
         tick = Tick(confirmation.cell, next(self._extra_number), now)
         if confirmation.cell.operation is OperationClass.CHECK:
             spawn(self._run_check_safely(tick, Level.CONFIRM, confirmation.address))
-        elif prober := self._probes.get(confirmation.cell.endpoint):
-            probe = prober.prepare(tick, extra=confirmation)
+        elif prober := self._prober_by_endpoint.get(confirmation.cell.endpoint):
+            probe = prober.prepare(tick, confirmation=confirmation)
             if probe is not None:
                 prober.start(probe)
 
@@ -176,13 +180,13 @@ class Worker:
         except Exception:
             logger.exception("check %s failed by our own fault", tick.cell)
             if level is Level.ATTEMPT:
-                self._parts.recorder.unobserved(tick.cell, tick.intended, "canary_fault")
+                self._components.recorder.unobserved(tick.cell, tick.intended, "canary_fault")
 
     async def _run_check(self, tick: Tick, level: Level, address: str | None) -> None:
-        components, check = self._parts, self._checks[tick.cell.endpoint]
+        components, check = self._components, self._checks[tick.cell.endpoint]
         started = components.recorder.started(tick.intended)
         deadline = tick.intended + (check.deadline_seconds or components.config.deadline_seconds)
-        trace, verdict = await self._runner.run(check, tick.number + components.host.rank, deadline, address)
+        trace, verdict = await self._check_runner.run(check, tick.number + components.host.rank, deadline, address)
         result = ProbeResult(
             cell=tick.cell,
             table=check.service or check.name,
@@ -192,7 +196,7 @@ class Worker:
             trace=trace,
             verdict=verdict,
             level=level,
-            asked=check.request_summary,
+            request_summary=check.request_summary,
         )
         if components.recorder.record(result):
             components.rechecks.record_result(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())

@@ -85,7 +85,7 @@ class Ports:
     Simulations and tests pass their own.
     """
 
-    judgement: type[Evaluator] = Evaluator
+    evaluator_class: type[Evaluator] = Evaluator
     collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = open_feed
     destinations: Callable[[CfaConfig], Sequence[DestinationClient]] = build_destinations
     call_hook: CallHook = hooks.call
@@ -102,13 +102,13 @@ class AlarmEngine:
     app: web.Application
     mitigator: Mitigator
     background: BackgroundTasks
-    works: dict[str, Work]
+    jobs: dict[str, Work]
 
     async def run(self) -> None:
         """Run until cancelled or until the evaluation loop raises. A failing background task affects only itself."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self.engine.run(), name="cfa-engine")
-            for name, work in self.works.items():
+            for name, work in self.jobs.items():
                 tasks.create_task(self.background.supervise(name, work), name=f"cfa-{name}")
 
 
@@ -152,7 +152,7 @@ async def build(
             stack.push_async_callback(destination.close)
         routes = Routes.from_config(config.destinations, config.routes)
         clocks = {"clock": ports.clock, "monotonic": ports.monotonic}
-        engine = await Engine.open(config, store, feed, ports.judgement, routes, **clocks)
+        engine = await Engine.open(config, store, feed, ports.evaluator_class, routes, **clocks)
         background = BackgroundTasks(ports.clock)
         permit = pair.lease_seconds_left if pair is not None else lambda: math.inf
         outbox = Outbox(
@@ -160,21 +160,12 @@ async def build(
         )
         engine.on_notifications(outbox.wake)
         monitor = DeliveryMonitor(config, store, outbox, clock=ports.clock)
-        heartbeat_config, labels = config.heartbeat, {"region": config.region}
-        heartbeat = (
-            None if heartbeat_config is None else HeartbeatSender(heartbeat_config, lambda: engine.is_fed, labels)
-        )
+        heartbeat = _build_heartbeat(config, engine)
         internal_committer = Committer(store, internal_plan(routes, config.region), outbox.wake)
         drills = FireDrillRunner(config.fire_drill, config.region, store, internal_committer, clock=ports.clock)
-        registry, metrics = CollectorRegistry(), CfaMetrics(engine, outbox)
-        registry.register(PROCESS)
-        for collector in (
-            metrics,
-            DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None),
-            background,
-            drills,
-        ):
-            registry.register(collector)
+        metrics = CfaMetrics(engine, outbox)
+        delivery_metrics = DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None)
+        registry = _build_registry(PROCESS, metrics, delivery_metrics, background, drills)
 
         def internal_status() -> dict[str, Any]:
             liveness = {"heartbeat": heartbeat and heartbeat.view(), "pair": pair and pair.view()}
@@ -183,17 +174,11 @@ async def build(
 
         api = Api(engine, store, metrics, registry, internal_status=internal_status)
         mitigator = _build_mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
-        app = api.application()
-        app.router.add_get("/v1/mitigations", mitigator.get)
-        app.router.add_get(
-            "/v1/history", HistoryApi(engine, api.services, _collector_tls(config, config.ledger_urls)).get
-        )
+        app = _build_application(config, engine, api, mitigator)
         drills.add_routes(app.router)
         ReportsApi(config, store, ports.clock).add_routes(app.router)
         if pair is not None:
-            pair.add_routes(app.router)
-            registry.register(pair)
-            pair.is_healthy = engine.can_save
+            _wire_pair(pair, engine, app, registry)
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run, "mitigator": mitigator.run}
         jobs |= {"tickets": partial(background.report_failures, internal_committer), "fire-drills": drills.run}
         jobs["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
@@ -221,7 +206,7 @@ async def _wire_counters(
         return {}
     collector = CollectorClient(url, config.collector_token_file, _collector_tls(config, [url]))
     stack.push_async_callback(collector.close)
-    settings = (config.region, engine.evaluator.intake.objective, config.false_pages_each, config.table_groups)
+    settings = (config.region, engine.evaluator.statistics.objective, config.false_pages_each, config.table_groups)
     routes = Routes.from_config(config.destinations, config.routes)
     pipeline = await CounterPipeline.open(
         config.data_dir / "tables", store, CountersSource(collector), settings, routes
@@ -231,6 +216,33 @@ async def _wire_counters(
     pipeline.on_notifications(wake)
     engine.counter_incidents, engine.on_action = pipeline.open_incidents, pipeline.apply_actions
     return {"tables": pipeline.run_from_checkpoint}
+
+
+def _build_heartbeat(config: CfaConfig, engine: Engine) -> HeartbeatSender | None:
+    if config.heartbeat is None:
+        return None
+    return HeartbeatSender(config.heartbeat, lambda: engine.is_receiving, {"region": config.region})
+
+
+def _wire_pair(pair: PairMember, engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:
+    pair.add_routes(app.router)
+    registry.register(pair)
+    pair.is_healthy = engine.can_save
+
+
+def _build_registry(*collectors: Any) -> CollectorRegistry:
+    registry = CollectorRegistry()
+    for collector in collectors:
+        registry.register(collector)
+    return registry
+
+
+def _build_application(config: CfaConfig, engine: Engine, api: Api, mitigator: Mitigator) -> web.Application:
+    app = api.application()
+    history = HistoryApi(engine, api.services, _collector_tls(config, config.ledger_urls))
+    app.router.add_get("/v1/mitigations", mitigator.get)
+    app.router.add_get("/v1/history", history.get)
+    return app
 
 
 def _build_mitigator(config: CfaConfig, engine: Engine, call: CallHook, is_active: Callable[[], bool]) -> Mitigator:

@@ -47,7 +47,7 @@ class Collector:
     writer: LedgerWriter
     history: "History | None"
     reader: LedgerReader
-    board: ConfirmationApi
+    confirmations: ConfirmationApi
     customers: CustomerReceivers
     counters: CountersApi
     api: CollectorApi
@@ -125,14 +125,11 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=clock).run)
     if config.jetstream is not None:
         folder, late = config.data_dir, config.late_seconds
-        jetstream_intake = JetStreamIntake(
-            config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock
-        )
-        confirmations.add_listener(jetstream_intake.queue_confirmations)
-        tasks.append(jetstream_intake.run)
-    tasks += [
-        sender.run for sender in _build_remote_write_senders(config, ledger.name, reader, writer, registry, clock=clock)
-    ]
+        intake = JetStreamIntake(config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock)
+        confirmations.add_listener(intake.queue_confirmations)
+        tasks.append(intake.run)
+    senders = _build_remote_write_senders(config, ledger.name, reader, writer, registry, clock=clock)
+    tasks += [sender.run for sender in senders]
     api = CollectorApi(
         writer=writer,
         reader=reader,
@@ -140,10 +137,10 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         registry=registry,
         counters=counters,
         customers=customers,
-        board=confirmations,
+        confirmations=confirmations,
         targets=scraper.states,
         access=access,
-        merged=totals_collector,
+        totals_collector=totals_collector,
         late_seconds=config.late_seconds,
         body_seconds=config.request_seconds,
         clock=clock,
@@ -191,7 +188,7 @@ def _build_remote_write_senders(
     metrics = RemoteWriteMetrics(registry)
     return [
         RemoteWriteSender(
-            receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, figures=metrics, clock=clock
+            receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, metrics=metrics, clock=clock
         )
         for receiver in config.remote_write
     ]

@@ -50,13 +50,13 @@ class HttpConnection(asyncio.Protocol):
     """One TCP or TLS connection. ``usable`` is True if another request may be sent."""
 
     __slots__ = (
-        "_answer",
         "_body",
+        "_callback",
         "_fields",
-        "_headed",
-        "_heard",
+        "_headers_complete",
         "_loop",
         "_parser",
+        "_response",
         "_size",
         "_transport",
         "idle_since",
@@ -71,11 +71,11 @@ class HttpConnection(asyncio.Protocol):
         self.on_header = self._fields.__setitem__
         """The callback that httptools calls for each header. A built-in method is faster than any Python function."""
         self._parser = httptools.HttpResponseParser(self)
-        self._heard: ResponseCallback | None = None
-        self._answer: Response | None = None
+        self._callback: ResponseCallback | None = None
+        self._response: Response | None = None
         self._body: list[bytes] = []
         self._size = 0
-        self._headed = False
+        self._headers_complete = False
         self.usable = False
         self.idle_since = 0.0
 
@@ -83,9 +83,9 @@ class HttpConnection(asyncio.Protocol):
         """Send one request, and call ``on_result`` once with its result. Raises ConnectionLost if it cannot be sent."""
         if self._transport is None or not self.usable:
             raise ConnectionLost("closed")
-        self._heard = on_result
+        self._callback = on_result
         self._fields.clear()
-        self._body, self._size, self._headed = [], 0, False
+        self._body, self._size, self._headers_complete = [], 0, False
         self.usable = False
         self._transport.write(request)
 
@@ -105,11 +105,11 @@ class HttpConnection(asyncio.Protocol):
         try:
             return await future
         finally:
-            self._heard = None
+            self._callback = None
 
     def drop(self) -> None:
         """Close the connection at once, without calling the pending callback."""
-        self._heard = None
+        self._callback = None
         self.abort()
 
     def abort(self) -> None:
@@ -142,7 +142,7 @@ class HttpConnection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Parse response bytes. Unsolicited bytes abort the connection."""
-        if self._heard is None:
+        if self._callback is None:
             self.abort()
             return
         try:
@@ -153,11 +153,11 @@ class HttpConnection(asyncio.Protocol):
             self._deliver(error if isinstance(error, MalformedHttp) else MalformedHttp(str(error)))
             self.abort()
             return
-        if self._answer is None and self._size > MAX_BODY_BYTES:
-            self._answer = self._build_response()
+        if self._response is None and self._size > MAX_BODY_BYTES:
+            self._response = self._build_response()
             self.abort()
-        if self._answer is not None:
-            response, self._answer = self._answer, None
+        if self._response is not None:
+            response, self._response = self._response, None
             self._deliver(response)
 
     def eof_received(self) -> None:
@@ -168,7 +168,7 @@ class HttpConnection(asyncio.Protocol):
         """Fail the pending request, or complete a response that has no declared length (RFC 9112, section 6.3)."""
         self.usable = False
         self._transport = None
-        if exc is None and self._headed and _LENGTH_HEADERS.isdisjoint(name.lower() for name in self._fields):
+        if exc is None and self._headers_complete and _LENGTH_HEADERS.isdisjoint(name.lower() for name in self._fields):
             self._deliver(self._build_response())
         else:
             self._deliver(exc or ConnectionLost("closed by the peer"))
@@ -177,7 +177,7 @@ class HttpConnection(asyncio.Protocol):
 
     def on_headers_complete(self) -> None:
         """Record that the headers are complete."""
-        self._headed = True
+        self._headers_complete = True
 
     def on_body(self, body: bytes) -> None:
         """Collect a chunk of the body."""
@@ -189,16 +189,16 @@ class HttpConnection(asyncio.Protocol):
         status = self._parser.get_status_code()
         if status < 200:
             self._fields.clear()
-            self._body, self._size, self._headed = [], 0, False
+            self._body, self._size, self._headers_complete = [], 0, False
             return
         self.usable = self._transport is not None and self._parser.should_keep_alive()
-        self._answer = self._build_response()
+        self._response = self._build_response()
 
     def _build_response(self) -> Response:
         return Response(self._parser.get_status_code(), self._fields.copy(), b"".join(self._body))
 
     def _deliver(self, result: Response | Exception) -> None:
-        callback, self._heard = self._heard, None
+        callback, self._callback = self._callback, None
         if callback is not None:
             callback(result)
 

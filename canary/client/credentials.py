@@ -16,7 +16,7 @@ from canary.client.signature import Signer
 
 logger = logging.getLogger("canary")
 
-LOOK_SECONDS = 60.0
+POLL_SECONDS = 60.0
 """The polling interval, within which changes to the shared AWS files are noticed."""
 AGAIN_SECONDS = 5.0
 
@@ -94,7 +94,7 @@ class SdkCredentials:
                 if str(error) != problem:
                     logger.warning("no AWS credentials: %s", error)
                 problem = str(error)
-            await asyncio.sleep(AGAIN_SECONDS if problem else LOOK_SECONDS)
+            await asyncio.sleep(AGAIN_SECONDS if problem else POLL_SECONDS)
 
     def find(self) -> AccessKey:
         """Return the current key. Blocks on files, metadata services and STS. Raises :class:`NoCredentials`."""

@@ -43,7 +43,7 @@ class Deadlines:
 
     def __init__(self) -> None:
         self._heap: list[tuple[float, int, DeadlineGuard]] = []
-        self._number = 0
+        self._sequence = 0
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = 0.0
 
@@ -55,13 +55,13 @@ class Deadlines:
     def call(self, deadline: float, cancel: Callable[[], object] | None) -> DeadlineGuard:
         """Call ``cancel`` at ``deadline``, unless the returned guard is ended first."""
         guard, heap = DeadlineGuard(cancel), self._heap
-        self._number += 1
+        self._sequence += 1
         if heap and heap[0][2].cancel is None:
-            heapq.heapreplace(heap, (deadline, self._number, guard))
+            heapq.heapreplace(heap, (deadline, self._sequence, guard))
             if heap[0][2].cancel is None:  # remove one more than was added, so that a stall's backlog shrinks
                 heapq.heappop(heap)
         else:
-            heapq.heappush(heap, (deadline, self._number, guard))
+            heapq.heappush(heap, (deadline, self._sequence, guard))
         if self._timer is None or deadline < self._timer_at:
             self._set(deadline)
         return guard

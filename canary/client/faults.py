@@ -15,7 +15,7 @@ from typing import Any, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 Kind = Literal["canary_sick", "skew", "partition", "delay", "drop"]
-_FIELDS: dict[str, tuple[frozenset[str], frozenset[str]]] = {
+_REQUIRED_AND_OPTIONAL_FIELDS: dict[str, tuple[frozenset[str], frozenset[str]]] = {
     "canary_sick": (frozenset({"canary"}), frozenset()),
     "skew": (frozenset({"canary", "seconds"}), frozenset()),
     "partition": (frozenset({"source", "target"}), frozenset({"one_way"})),
@@ -60,7 +60,7 @@ class Fault(BaseModel):
         present = {
             name for name in type(self).model_fields if name != "kind" and getattr(self, name) not in (None, False)
         }
-        needed, allowed = _FIELDS[self.kind]
+        needed, allowed = _REQUIRED_AND_OPTIONAL_FIELDS[self.kind]
         if present - needed - allowed or needed - present:
             raise ValueError(
                 f"a {self.kind} has exactly: {', '.join(sorted(needed))}; may have: {', '.join(allowed) or '-'}"

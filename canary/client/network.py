@@ -19,7 +19,7 @@ class Network:
         """The active faults by id; almost always empty."""
         self._paths = paths
         self._random = random.Random(f"{host.name}/{seed}")
-        self._seeded: Fault | None = None
+        self._seeded_fault: Fault | None = None
         self._random_by_direction: dict[str, random.Random] = {}
 
     @property
@@ -76,8 +76,8 @@ class Network:
         seeded = next((f for f in self.faults.values() if f.kind == "drop" and f.seed is not None), None)
         if seeded is None:
             return self._random.random
-        if seeded is not self._seeded:
-            self._seeded, self._random_by_direction = seeded, {}
+        if seeded is not self._seeded_fault:
+            self._seeded_fault, self._random_by_direction = seeded, {}
         if direction not in self._random_by_direction:
             self._random_by_direction[direction] = random.Random(f"{seeded.seed}/{direction}")
         return self._random_by_direction[direction].random

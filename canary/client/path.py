@@ -42,25 +42,25 @@ class PathMap:
     """Maps addresses and response headers to paths, using the configured routers and zones."""
 
     def __init__(self, config: CanaryConfig) -> None:
-        self._router_at = {hop.address: hop.router for hop in config.path_hops}
-        self._zone_of = {hop.router: hop.zone for hop in config.path_hops}
+        self._router_by_address = {hop.address: hop.router for hop in config.path_hops}
+        self._zone_by_router = {hop.router: hop.zone for hop in config.path_hops}
         self._cache: dict[tuple[str | None, ...], RequestPath] = {}
         self._day = 0.0
-        self._listed = {check.name: getattr(check, "addresses", ()) for check in config.checks}
-        self._addresses: dict[str, set[str]] = {}
+        self._configured_addresses = {check.name: getattr(check, "addresses", ()) for check in config.checks}
+        self._addresses_today: dict[str, set[str]] = {}
         """For each check, its configured addresses and those seen today."""
-        self._versions = {
+        self._version_sources = {
             check.name: (check.version_header, VersionLimiter())
             for check in config.checks
             if isinstance(check, HttpCheck) and check.version_header
         }
         # Longest first: eu-west-node-1 is in zone eu-west, even if there is also a zone eu.
-        self._prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))
+        self._zone_prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))
 
     def component_at(self, address: str) -> Component | None:
         """Return the router at ``IP:port``, if it is configured."""
         router = self._router(address)
-        return Component(router, self._zone_of[router], "router") if router else None
+        return Component(router, self._zone_by_router[router], "router") if router else None
 
     def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> RequestPath:
         """Return the path of a request that was sent to ``address``.
@@ -93,7 +93,7 @@ class PathMap:
         node = node or None
         return RequestPath(
             router,
-            self._zone_of.get(router) if router else None,
+            self._zone_by_router.get(router) if router else None,
             node,
             self._node_zone(node) if node else None,
             partition,
@@ -101,7 +101,7 @@ class PathMap:
         )
 
     def _router(self, address: str) -> str | None:
-        return self._router_at.get(address) or self._router_at.get(_ip(address))
+        return self._router_by_address.get(address) or self._router_by_address.get(_ip(address))
 
     def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
         """Return the path of a generic check (HTTP, TCP, TLS, DNS or Python) made at UTC time ``at``.
@@ -111,23 +111,26 @@ class PathMap:
         reported, because the alert would then show that address instead of the more useful name of the check.
         """
         path = self.path(address, headers, None)
-        if check in self._versions:
-            header, versions = self._versions[check]
+        if check in self._version_sources:
+            header, versions = self._version_sources[check]
             version = versions.admit(header_text(headers.get(header, "")), at)
             path = msgspec.structs.replace(path, software_version=version and HEADER_VERSION_PREFIX + version)
         if path.router or not address:
             return path
         if at // DAY_SECONDS != self._day:
             self._day = at // DAY_SECONDS
-            self._addresses.clear()
-        known_ips, ip = self._addresses.setdefault(check, set(self._listed.get(check, ()))), _ip(address)
+            self._addresses_today.clear()
+        known_ips, ip = (
+            self._addresses_today.setdefault(check, set(self._configured_addresses.get(check, ()))),
+            _ip(address),
+        )
         if len(known_ips) < ADDRESSES_MAX:
             known_ips.add(ip)
         return msgspec.structs.replace(path, router=ip) if ip in known_ips and len(known_ips) > 1 else path
 
     def _node_zone(self, node: str) -> str | None:
         """Return the configured zone that the node's name starts with, if any."""
-        return next((zone for prefix, zone in self._prefixes if node.startswith(prefix)), None)
+        return next((zone for prefix, zone in self._zone_prefixes if node.startswith(prefix)), None)
 
 
 def _ip(address: str) -> str:

@@ -7,7 +7,7 @@ PoolKey = tuple[str, str, int]
 """Endpoint name, IP address and port."""
 
 IDLE_SECONDS = 60.0
-IDLE_PER_SLOT = 4
+MAX_IDLE_PER_ADDRESS = 4
 
 
 class ConnectionPool:
@@ -50,7 +50,7 @@ class ConnectionPool:
             idle = self._idle[pool_key] = []
         if (
             not connection.usable
-            or len(idle) >= IDLE_PER_SLOT
+            or len(idle) >= MAX_IDLE_PER_ADDRESS
             or pool_key[1:] not in self._addresses.get(pool_key[0], ())
         ):
             connection.abort()

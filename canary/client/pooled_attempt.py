@@ -31,19 +31,29 @@ class ClientResources(msgspec.Struct, frozen=True):
 class PooledAttempt:
     """An attempt that is prepared before it is due, so that starting and finishing it take minimal work."""
 
-    __slots__ = ("_answer", "_connection", "_ended", "_guard", "_landed", "_request", "_slot", "_ways", "began")
+    __slots__ = (
+        "_connection",
+        "_ended",
+        "_guard",
+        "_on_done",
+        "_pool_key",
+        "_request",
+        "_resources",
+        "_result",
+        "began",
+    )
 
     def __init__(
         self, resources: ClientResources, slot: PoolKey, request: bytes, deadline: float, on_done: Callable[[], None]
     ) -> None:
         """Prepare the attempt. ``on_done`` is called when it is over; :meth:`trace` is available from then on."""
-        self._ways = resources
-        self._slot = slot
+        self._resources = resources
+        self._pool_key = slot
         self._request = request
         self._guard = resources.deadlines.call(deadline, self._expire)
         self._connection: HttpConnection | None = None
-        self._landed = on_done
-        self._answer: Response | Exception | None = None
+        self._on_done = on_done
+        self._result: Response | Exception | None = None
         self._ended = 0.0
         self.began = 0.0
         """The monotonic start time."""
@@ -53,9 +63,11 @@ class PooledAttempt:
 
         It is abandoned if there is no open connection, a fault is active, or the deadline has passed.
         """
-        resources, self.began = self._ways, monotonic()
+        resources, self.began = self._resources, monotonic()
         connection = (
-            None if resources.network.faults or self._guard.fired else resources.pool.acquire(self._slot, self.began)
+            None
+            if resources.network.faults or self._guard.fired
+            else resources.pool.acquire(self._pool_key, self.began)
         )
         if connection is None:
             self._guard.end()
@@ -66,24 +78,24 @@ class PooledAttempt:
 
     def _on_result(self, result: Response | Exception) -> None:
         """Store the response or error, and return the connection to the pool."""
-        self._answer, self._ended = result, monotonic()
+        self._result, self._ended = result, monotonic()
         if self._connection is not None:
-            self._ways.pool.release(self._slot, self._connection, self._ended)
+            self._resources.pool.release(self._pool_key, self._connection, self._ended)
         self._guard.end()
-        self._landed()
+        self._on_done()
 
     def _expire(self) -> None:
         """End the attempt at its deadline. If it has not started yet, :meth:`start` will notice."""
         if self._connection is not None:
             self._connection.drop()
             self._ended = monotonic()
-            self._landed()
+            self._on_done()
 
     def trace(self, call_id: str) -> Trace:
         """Return the finished attempt's trace. ``call_id`` is the request's own id."""
-        _, ip, port = self._slot
+        _, ip, port = self._pool_key
         result, trace = (
-            self._answer,
+            self._result,
             Trace(phase=Phase.WAIT, call_id=call_id, address=format_address(ip, port), ended=self._ended),
         )
         if isinstance(result, Response):

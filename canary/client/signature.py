@@ -46,7 +46,7 @@ class Signer:
         self._day = ""
         self._inner = self._outer = hashlib.sha256()
         self._second = -1
-        self._date = self._scope = self._signed = self._preamble = ""
+        self._date = self._scope = self._signed_headers = self._preamble = ""
         self.use(access_key_id, secret)
 
     @property
@@ -65,7 +65,7 @@ class Signer:
         scope, token = self._scope, f"x-amz-security-token:{self.token}\n" if self.token else ""
         canonical = (
             f"POST\n/\n\ncontent-type:{CONTENT_TYPE}\nhost:{host}\nx-amz-date:{date}\n{token}x-amz-target:{target}\n\n"
-            f"{self._signed}\n{body_sha256}"
+            f"{self._signed_headers}\n{body_sha256}"
         )
         digest = hashlib.sha256(canonical.encode()).hexdigest()
         inner, outer = self._inner.copy(), self._outer.copy()
@@ -86,5 +86,7 @@ class Signer:
         self._inner, self._outer = _block(key, 0x36), _block(key, 0x5C)
         self._scope = f"{day}/{self._region}/{self._service}/aws4_request"
         credential = f"{self._access_key_id}/{self._scope}"
-        self._signed = f"content-type;host;x-amz-date;{'x-amz-security-token;' if self.token else ''}x-amz-target"
-        self._preamble = f"AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders={self._signed}, Signature="
+        self._signed_headers = (
+            f"content-type;host;x-amz-date;{'x-amz-security-token;' if self.token else ''}x-amz-target"
+        )
+        self._preamble = f"AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders={self._signed_headers}, Signature="

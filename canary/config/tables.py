@@ -25,9 +25,9 @@ class KeySettings:
     access_key_id: str
     secret_access_key_file: Path | None
     region: str
-    as_sdks_do: bool = False
+    use_sdk_lookup: bool = False
     profile: str | None = None
-    is_named: bool = True
+    is_explicit: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +77,6 @@ def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings
         endpoint.secret_access_key_file or config.secret_access_key_file,
     )
     if endpoint.profile is not None or (aws_match and secret is None):
-        return KeySettings("", None, region, as_sdks_do=True, profile=endpoint.profile)
+        return KeySettings("", None, region, use_sdk_lookup=True, profile=endpoint.profile)
     is_explicit = bool(endpoint.access_key_id or secret) or "access_key_id" in config.model_fields_set
-    return KeySettings(endpoint.access_key_id or config.access_key_id, secret, region, is_named=is_explicit)
+    return KeySettings(endpoint.access_key_id or config.access_key_id, secret, region, is_explicit=is_explicit)

@@ -51,8 +51,10 @@ class CheckRunner:
         self._pool = ConnectionPool()
         self._clients: dict[str | None, HttpClient] = {}
         self._resolvers: dict[str, Resolver] = {}
-        self._pooled = [check for check in checks if isinstance(check, HttpCheck) and check.pooled]
-        self._probes = {check.probe: load_probe(check.probe) for check in checks if isinstance(check, PythonCheck)}
+        self._pooled_checks = [check for check in checks if isinstance(check, HttpCheck) and check.pooled]
+        self._python_probes = {
+            check.probe: load_probe(check.probe) for check in checks if isinstance(check, PythonCheck)
+        }
         for check in checks:
             if isinstance(check, HttpCheck):
                 secret_headers(check)  # our own missing file must not count as a failure of the service
@@ -100,7 +102,7 @@ class CheckRunner:
     async def refresh(self, seconds: float) -> None:
         """Re-resolve the addresses of pooled checks, so that a service that moves is not probed at its old address."""
         client = self._client_for(None)
-        await asyncio.gather(*(client.refresh(_endpoint(check), seconds) for check in self._pooled))
+        await asyncio.gather(*(client.refresh(_endpoint(check), seconds) for check in self._pooled_checks))
 
     def _client_for(self, ca_file: str | None) -> HttpClient:
         if ca_file not in self._clients:
@@ -202,7 +204,7 @@ class CheckRunner:
         trace.phase = Phase.SEMANTIC
         context = ProbeContext(check.name, self._host.name, self._host.zone, deadline, check.options)
         try:
-            await self._probes[check.probe](context)
+            await self._python_probes[check.probe](context)
         except ProbeFailed as failure:
             raise AttemptFailed("check_failed", str(failure)) from failure
         except TimeoutError:

@@ -149,10 +149,10 @@ class MemoryStore:
         self._max_cost = max_cost
         self._waiting: deque[tuple[BatchContent, int]] = deque()
         self._cost = 0
-        self._lost = BatchContent()
+        self._dropped_counts = BatchContent()
 
     def __len__(self) -> int:
-        return len(self._waiting) + bool(self._lost.unobserved)
+        return len(self._waiting) + bool(self._dropped_counts.unobserved)
 
     def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
         """Append an entry, dropping the oldest ones if the limit is exceeded."""
@@ -166,14 +166,14 @@ class MemoryStore:
             self._cost -= size
             dropped.append(oldest)
         if dropped:
-            self._lost = summarize_dropped([self._lost, *dropped], SPOOL_FULL)
+            self._dropped_counts = summarize_dropped([self._dropped_counts, *dropped], SPOOL_FULL)
 
     def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the counts of dropped entries first, then the oldest entries."""
-        contents = split_content(self._lost)[:1] if self._lost.unobserved else []
+        contents = split_content(self._dropped_counts)[:1] if self._dropped_counts.unobserved else []
         if contents:
-            rows = self._lost.unobserved[len(contents[0].unobserved) :]
-            self._lost = BatchContent(unobserved=rows)
+            rows = self._dropped_counts.unobserved[len(contents[0].unobserved) :]
+            self._dropped_counts = BatchContent(unobserved=rows)
         total = sum(map(cost, contents))
         while self._waiting and (not contents or total + self._waiting[0][1] <= max_cost):
             content, size = self._waiting.popleft()

@@ -25,7 +25,7 @@ logger = logging.getLogger("canary")
 
 WAIT_SECONDS = 20.0
 RESPONSE_TIMEOUT_SECONDS = 3.0
-AGAIN_SECONDS = 2.0
+RETRY_SECONDS = 2.0
 """The delay before retrying a collector that does not respond or does not support confirmation requests."""
 
 RequestHandler = Callable[[ConfirmationRequest], None]
@@ -50,7 +50,7 @@ class HttpConfirmationSource:
         self._tls = tls if parts.scheme == "https" else None
         self._path = f"{parts.path.rstrip('/')}/v1/asks"
         self._token = token
-        self._rest = f" HTTP/1.1\r\nHost: {parts.netloc}\r\n"
+        self._version_and_host = f" HTTP/1.1\r\nHost: {parts.netloc}\r\n"
 
     async def run(self, on_request: RequestHandler) -> None:
         """Poll until cancelled, reconnecting after errors."""
@@ -59,7 +59,7 @@ class HttpConfirmationSource:
                 await self._listen(on_request)
             except (OSError, MalformedHttp, ValueError) as error:
                 logger.debug("no asks of %s: %r", self._url, error)
-            await asyncio.sleep(AGAIN_SECONDS)
+            await asyncio.sleep(RETRY_SECONDS)
 
     async def _listen(self, on_request: RequestHandler) -> None:
         connection = await self._connect()
@@ -69,7 +69,7 @@ class HttpConfirmationSource:
                 query = "" if after is None else f"?after={after}&wait={WAIT_SECONDS:g}"
                 async with asyncio.timeout(RESPONSE_TIMEOUT_SECONDS + WAIT_SECONDS):
                     response = await connection.request(
-                        f"GET {self._path}{query}{self._rest}{bearer(self._token())}\r\n".encode()
+                        f"GET {self._path}{query}{self._version_and_host}{bearer(self._token())}\r\n".encode()
                     )
                 after = self._dispatch(response, on_request)
         finally:
@@ -107,7 +107,7 @@ class JetStreamConfirmationSource:
                 await self._listen(on_request)
             except (Error, OSError) as error:
                 logger.debug("no asks of %s: %r", self._config.servers, error)
-            await asyncio.sleep(AGAIN_SECONDS)
+            await asyncio.sleep(RETRY_SECONDS)
 
     async def _listen(self, on_request: RequestHandler) -> None:
         closed = asyncio.Event()

@@ -23,14 +23,14 @@ Flushing blocks for about 10 µs per reading, so a thousand at the end of a seco
 class _SecondCounts:
     """The counts of one series in one second, with the full records of its failures and warnings."""
 
-    __slots__ = ("counts", "good", "latency", "whole")
+    __slots__ = ("counts", "good", "latency", "observations")
 
     def __init__(self) -> None:
         self.good = 0
         self.latency: list[int] | None = None
         self.counts: dict[Outcome, int] = {}
         """The counts of all outcomes other than success."""
-        self.whole: list[Observation] = []
+        self.observations: list[Observation] = []
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,11 +69,11 @@ class SeriesCounter:
         at = int(observation.at)
         second = self._seconds.get(at) or self._open(at)
         second.counts[observation.outcome] = second.counts.get(observation.outcome, 0) + 1
-        second.whole.append(observation)
+        second.observations.append(observation)
 
     def warning(self, observation: Observation) -> None:
         """Attach a warning to a success that was just counted."""
-        self._seconds[int(observation.at)].whole.append(observation)
+        self._seconds[int(observation.at)].observations.append(observation)
 
     def _open(self, at: int) -> _SecondCounts:
         self._opened(self)
@@ -90,7 +90,7 @@ class ResultCounts:
     """One host's counts since the last flush. A series and second may appear in several flushes, which add up."""
 
     def __init__(self) -> None:
-        self._opened: list[SeriesCounter] = []
+        self._active_counters: list[SeriesCounter] = []
         self._counter_by_series: dict[Series, SeriesCounter] = {}
         self._unobserved: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
 
@@ -99,7 +99,7 @@ class ResultCounts:
         return SeriesCounter(series, self._mark_active)
 
     def _mark_active(self, counter: SeriesCounter) -> None:
-        self._opened.append(counter)
+        self._active_counters.append(counter)
 
     def success(self, series: Series, at: float, total_ms: float) -> None:
         """Count a success for a caller that keeps no counter. ``total_ms`` is measured from the intended start."""
@@ -117,7 +117,7 @@ class ResultCounts:
     @property
     def is_full(self) -> bool:
         """True if there are enough readings to flush now rather than at the end of the second."""
-        return len(self._opened) >= FLUSH_THRESHOLD
+        return len(self._active_counters) >= FLUSH_THRESHOLD
 
     def unobserved(self, cell: Cell, at: float, reason: str, count: int = 1) -> None:
         """Count ``count`` planned probes that gave no information about the target."""
@@ -126,7 +126,7 @@ class ResultCounts:
 
     def flush(self) -> BatchContent:
         """Return and reset everything counted since the last flush."""
-        opened, self._opened, self._counter_by_series = self._opened, [], {}
+        opened, self._active_counters, self._counter_by_series = self._active_counters, [], {}
         unobserved, self._unobserved = self._unobserved, {}
         return BatchContent(
             tuple(reading for counter in opened for reading in counter.drain()), as_unobserved(unobserved)
@@ -136,7 +136,7 @@ class ResultCounts:
 def _reading(series: Series, at: int, second: _SecondCounts) -> Reading:
     latency = tuple(second.latency) if second.latency else ()
     counts = {Outcome.SUCCESS: second.good, **second.counts} if second.good else second.counts
-    return Reading(series=series, at=at, counts=counts, latency=latency, failures=tuple(second.whole))
+    return Reading(series=series, at=at, counts=counts, latency=latency, failures=tuple(second.observations))
 
 
 def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str], int]) -> tuple[Unobserved, ...]:

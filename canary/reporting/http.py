@@ -37,13 +37,17 @@ class HttpTransport:
         self._tls = tls if parts.scheme == "https" else None
         self._token = token
         path = parts.path.rstrip("/")
-        self._head = f"POST {path}/v1/batches HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
-        self._ready = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode()
+        self._post_head = (
+            f"POST {path}/v1/batches HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
+        )
+        self._ready_request = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode()
         self._connection: HttpConnection | None = None
 
     async def offer(self, bound: BoundBatch) -> SendResult:
         """POST the batch. If no connection can be opened, it is certainly not stored."""
-        request = f"{self._head}{bearer(self._token())}Content-Length: {len(bound.body)}\r\n\r\n".encode() + bound.body
+        request = (
+            f"{self._post_head}{bearer(self._token())}Content-Length: {len(bound.body)}\r\n\r\n".encode() + bound.body
+        )
         try:
             connection = await self._ensure_connection()
         except OSError as error:
@@ -62,7 +66,7 @@ class HttpTransport:
         try:
             connection = await self._ensure_connection()
             async with asyncio.timeout(POST_TIMEOUT_SECONDS):
-                return (await self._send(connection, self._ready)).status == 200
+                return (await self._send(connection, self._ready_request)).status == 200
         except (OSError, MalformedHttp):
             return False
 

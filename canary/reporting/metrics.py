@@ -17,8 +17,8 @@ from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.wire.observation import Level
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
-_CELL = ("endpoint", "operation", "connection")
-_SECONDS = tuple(bound / 1000 for bound in LATENCY_BOUNDS_MS)
+_CELL_LABELS = ("endpoint", "operation", "connection")
+_LATENCY_BOUNDS_SECONDS = tuple(bound / 1000 for bound in LATENCY_BOUNDS_MS)
 _LATENESS_SECONDS = (0.001, 0.002, 0.005, 0.01, 0.05, 0.25, 1.0)
 
 
@@ -34,11 +34,13 @@ class _ProbeCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current metrics to prometheus_client."""
-        attempts = CounterMetricFamily("canary_probe_attempts", "Attempts by outcome", labels=(*_CELL, "outcome"))
+        attempts = CounterMetricFamily(
+            "canary_probe_attempts", "Attempts by outcome", labels=(*_CELL_LABELS, "outcome")
+        )
         duration = HistogramMetricFamily(
             "canary_probe_duration_seconds",
             "Duration of successful attempts, from the scheduled start to the last byte",
-            labels=_CELL,
+            labels=_CELL_LABELS,
         )
         for cell, stats in list(self.attempts.items()):
             labels = (cell.endpoint, cell.operation, cell.connection)
@@ -63,7 +65,7 @@ class _ProbeCollector(Collector):
         probes = CounterMetricFamily(
             "canary_confirm_probes",
             "Extra attempts made to confirm a failure, by outcome",
-            labels=(*_CELL, "outcome"),
+            labels=(*_CELL_LABELS, "outcome"),
         )
         for cell, stats in list(self.confirmations.items()):
             for outcome, count in stats.outcomes.items():
@@ -126,7 +128,7 @@ class Metrics:
         by_cell = {Level.ATTEMPT: probes.attempts, Level.CALL: probes.calls, Level.CONFIRM: probes.confirmations}[level]
         stats = by_cell.get(cell)
         if stats is None:
-            stats = by_cell[cell] = ProbeStats(_SECONDS)
+            stats = by_cell[cell] = ProbeStats(_LATENCY_BOUNDS_SECONDS)
         return stats
 
     def export_confirmation_counts(self, counts: Sequence[Mapping[str, int]]) -> None:

@@ -48,7 +48,7 @@ class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     partition: str | None = None
     one_partition: bool = True
     level: Level = Level.ATTEMPT
-    asked: str | None = None
+    request_summary: str | None = None
 
 
 def _round(milliseconds: float) -> float:
@@ -79,7 +79,7 @@ class Recorder:
         self._clock = clock
         self._paths = paths
         self._counts = counts
-        self._ticker = ticker
+        self._lag_ticker = ticker
         self._metrics = metrics
         self._selfcheck = selfcheck
         self._flush_now = flush_now
@@ -89,7 +89,9 @@ class Recorder:
         """Count the result. Return False if it is discarded because this host stalled or has no network."""
         verdict, trace = result.verdict, result.trace
         min_stall = 0.0 if verdict.reason in TIMEOUT_REASONS else STOOD_STILL_SECONDS
-        host_stalled = verdict.outcome.is_bad and self._ticker.stalled_during(result.intended, trace.ended, min_stall)
+        host_stalled = verdict.outcome.is_bad and self._lag_ticker.stalled_during(
+            result.intended, trace.ended, min_stall
+        )
         if host_stalled or verdict.reason == "no_network":
             if result.level is Level.ATTEMPT:
                 self.unobserved(result.cell, result.intended, "host_lag" if host_stalled else verdict.reason)
@@ -192,7 +194,7 @@ class Recorder:
             status=trace.status,
             request_id=trace.request_id,
             detail=verdict.detail,
-            asked=result.asked,
+            asked=result.request_summary,
             lateness_ms=_round(max(0.0, result.started - result.intended) * 1000),
             dns_ms=_round_optional(trace.dns_ms),
             tcp_ms=_round_optional(trace.tcp_ms),

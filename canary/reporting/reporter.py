@@ -41,14 +41,14 @@ class Reporter:
         self._transports = transports
         self._clock = clock
         self._health = health
-        self._urgent = asyncio.Event()
-        self._work = [asyncio.Event() for _ in transports]
+        self._flush_requested = asyncio.Event()
+        self._wakeups = [asyncio.Event() for _ in transports]
         self.acknowledged = asyncio.Event()
         """Set once the first batch is acknowledged."""
 
     def flush_now(self) -> None:
         """Request a flush without waiting for the end of the second."""
-        self._urgent.set()
+        self._flush_requested.set()
 
     async def run(self) -> None:
         """Flush and send until cancelled. Unsent results are then left in the spool."""
@@ -69,26 +69,26 @@ class Reporter:
         while True:
             try:
                 async with asyncio.timeout(next_second - monotonic()):
-                    await self._urgent.wait()
+                    await self._flush_requested.wait()
                 await asyncio.sleep(max(0.0, next_urgent_at - monotonic()))
                 next_urgent_at = monotonic() + MIN_FLUSH_GAP_SECONDS
             except TimeoutError:
                 next_second = max(next_second + 1.0, monotonic())
-            self._urgent.clear()
+            self._flush_requested.clear()
             self._spool.add(self._counts.flush(), self._health(), self._clock.wall())
             self._wake()
 
     def _wake(self) -> None:
-        for wakeup in self._work:
+        for wakeup in self._wakeups:
             wakeup.set()
 
     async def _send(self, stream: int, transport: Transport) -> None:
         """Send one stream's batches in order, backing off while its collector is down."""
         failures = 0
         while True:
-            self._work[stream].clear()
+            self._wakeups[stream].clear()
             batch = self._spool.next(self._clock.wall(), stream)
-            if batch is None and self._spool.streams[stream].well:
+            if batch is None and self._spool.streams[stream].healthy:
                 await self._wait(stream)
                 continue
             result = await transport.offer(batch) if batch else await self._probe(transport)
@@ -106,7 +106,7 @@ class Reporter:
         timeout = None if self._spool.idle or stream == 0 else FAILOVER_SECONDS
         try:
             async with asyncio.timeout(timeout):
-                await self._work[stream].wait()
+                await self._wakeups[stream].wait()
         except TimeoutError:
             pass
 

@@ -52,7 +52,7 @@ class _Offer:
     since: float
     doubtful: bool
     given_up: bool = False
-    under_way: bool = False
+    in_flight: bool = False
 
 
 @dataclass(slots=True)
@@ -66,14 +66,14 @@ class Stream:
     name: str
     boot: str
     sequence: int = 0
-    well: bool = True
+    healthy: bool = True
     earlier: deque[_Offer] = field(default_factory=deque)
-    own: _Offer | None = None
+    current: _Offer | None = None
 
     @property
     def offer(self) -> _Offer | None:
         """The batch to send next. Batches from earlier process runs come first."""
-        return self.earlier[0] if self.earlier else self.own
+        return self.earlier[0] if self.earlier else self.current
 
 
 class Spool:
@@ -92,7 +92,7 @@ class Spool:
     ) -> None:
         self._host = host
         self._zone = zone
-        self._store: SpoolStorage = MemoryStore() if store is None else store
+        self._storage: SpoolStorage = MemoryStore() if store is None else store
         self._doubt_seconds = doubt_seconds
         self._health: Health | None = None
         self.streams = [Stream(name, boot if i == 0 else f"{boot}.{i}") for i, name in enumerate(streams)]
@@ -106,33 +106,33 @@ class Spool:
             at = bound.batch.sent_at
             if stream is None or len(stream.earlier) >= MAX_EARLIER_BATCHES:
                 self._report_lost(bound.batch, at)
-                self._store.settle(bound)
+                self._storage.settle(bound)
             else:
                 stream.earlier.append(_Offer(bound, at, doubtful=True))
 
     def __len__(self) -> int:
         """Return the number of queued entries and batches, including those in flight."""
-        return len(self._store) + sum(len(stream.earlier) + (stream.own is not None) for stream in self.streams)
+        return len(self._storage) + sum(len(stream.earlier) + (stream.current is not None) for stream in self.streams)
 
     @property
     def idle(self) -> bool:
         """True if there is nothing new to send."""
-        return not len(self._store) and self._health is None
+        return not len(self._storage) and self._health is None
 
     @property
     def in_doubt(self) -> int:
         """The number of batches that await a response from the one collector that may have them."""
-        return sum(len(stream.earlier) + bool(stream.own and stream.own.doubtful) for stream in self.streams)
+        return sum(len(stream.earlier) + bool(stream.current and stream.current.doubtful) for stream in self.streams)
 
     def add(self, content: BatchContent, health: Health | None, now: float = 0.0, *, last: bool = False) -> None:
         """Append content, keeping only the newest health report. ``last`` means that this run will not send it."""
         self._health = health or self._health
         if content.readings or content.unobserved:
             for piece in split_content(content):
-                self._store.put(piece, now=now, keep=last or not self._has_free_stream())
+                self._storage.put(piece, now=now, keep=last or not self._has_free_stream())
 
     def _has_free_stream(self) -> bool:
-        return any(stream.well and stream.offer is None for stream in self.streams)
+        return any(stream.healthy and stream.offer is None for stream in self.streams)
 
     def next(self, now: float, stream: int = 0) -> BoundBatch | None:
         """Return the batch to send on this stream, or None. The same batch is returned until it is settled.
@@ -145,26 +145,26 @@ class Spool:
         if state.offer is None:
             return None
         self._give_up_if_old(state, state.offer, now)
-        state.offer.under_way = True
+        state.offer.in_flight = True
         return state.offer.bound
 
     def _may_take(self, stream: int, now: float) -> bool:
         """Return True if the stream is healthy and no preferred stream is about to send the new results."""
-        return self.streams[stream].well and all(
+        return self.streams[stream].healthy and all(
             self._passed_over(preferred, now) for preferred in self.streams[:stream]
         )
 
     def _passed_over(self, stream: Stream, now: float) -> bool:
         """Return True if the stream is unhealthy or has waited too long for a response, so the next one should send."""
-        return not stream.well or (stream.offer is not None and now - stream.offer.since > FAILOVER_SECONDS)
+        return not stream.healthy or (stream.offer is not None and now - stream.offer.since > FAILOVER_SECONDS)
 
     def _take_over(self, stream: Stream, now: float) -> bool:
         """Move an unhealthy stream's certainly undelivered batch to ``stream``. Return True if there was one."""
         for other in self.streams:
-            offer = other.own
-            if other is stream or other.well or offer is None or offer.doubtful or offer.given_up or offer.under_way:
+            offer = other.current
+            if other is stream or other.healthy or offer is None or offer.doubtful or offer.given_up or offer.in_flight:
                 continue
-            other.own = None
+            other.current = None
             other.sequence -= 1  # no collector has seen this number
             self._bind(stream, offer.bound.batch, now, instead_of=other)
             return True
@@ -175,7 +175,7 @@ class Spool:
             return
         readings: list[Reading] = []
         unobserved: list[Unobserved] = []
-        for content in self._store.take(MAX_BATCH_COST):
+        for content in self._storage.take(MAX_BATCH_COST):
             readings += content.readings
             unobserved += content.unobserved
         health, self._health = self._health, None
@@ -196,17 +196,17 @@ class Spool:
         stream.sequence += 1
         batch = msgspec.structs.replace(batch, boot=stream.boot, sequence=stream.sequence)
         bound = BoundBatch(stream.name, batch, encode(batch))
-        self._store.bind(bound, now=now, instead_of=instead_of.boot if instead_of else None)
-        stream.own = _Offer(bound, now, doubtful=False)
+        self._storage.bind(bound, now=now, instead_of=instead_of.boot if instead_of else None)
+        stream.current = _Offer(bound, now, doubtful=False)
 
     # --- results of sending ---
 
     def acknowledge(self, stream: int = 0) -> None:
         """Record that the stream's batch is durable at its collector."""
         state = self.streams[stream]
-        state.well = True
+        state.healthy = True
         if state.offer is not None:
-            self._store.settle(state.offer.bound)
+            self._storage.settle(state.offer.bound)
             self._remove(state)
 
     def refuse(self, reason: str, now: float = 0.0, stream: int = 0) -> None:
@@ -215,9 +215,9 @@ class Spool:
         Its results are replaced by a count of unobserved probes, which is sent under the same sequence number.
         """
         state = self.streams[stream]
-        state.well = True
+        state.healthy = True
         if state.offer is not None:
-            state.offer.under_way = False
+            state.offer.in_flight = False
             batch = state.offer.bound.batch
             lost = compact_unobserved(readings_as_unobserved(batch.readings, reason), 1000) if batch.readings else ()
             self._replace(state.offer, lost, now)
@@ -225,30 +225,30 @@ class Spool:
     def failed(self, stream: int = 0, *, doubtful: bool) -> None:
         """Record that sending failed. ``doubtful`` means that the collector may have stored the batch anyway."""
         state = self.streams[stream]
-        state.well = False
+        state.healthy = False
         if state.offer is not None:
-            state.offer.under_way = False
+            state.offer.in_flight = False
             state.offer.doubtful = state.offer.doubtful or doubtful
 
     def recovered(self, stream: int) -> None:
         """Mark the stream's collector as healthy again."""
-        self.streams[stream].well = True
+        self.streams[stream].healthy = True
 
     def close(self) -> None:
         """Close the storage at the end of the process run."""
-        self._store.close()
+        self._storage.close()
 
     def _remove(self, stream: Stream) -> None:
         if stream.earlier:
             stream.earlier.popleft()
         else:
-            stream.own = None
+            stream.current = None
 
     def _replace(self, offer: _Offer, unobserved: tuple[Unobserved, ...], now: float) -> None:
         """Replace a batch's contents with ``unobserved``, keeping its sequence number."""
         batch = msgspec.structs.replace(offer.bound.batch, readings=(), unobserved=unobserved, health=None)
         offer.bound = BoundBatch(offer.bound.stream, batch, encode(batch))
-        self._store.bind(offer.bound, now=now)
+        self._storage.bind(offer.bound, now=now)
 
     def _give_up_if_old(self, state: Stream, offer: _Offer, now: float) -> None:
         """Give up on a batch that has been in doubt for too long, if another collector is available.
@@ -256,8 +256,8 @@ class Spool:
         Its results are queued again as a count of unobserved probes. The emptied batch stays in its stream, so that the
         stream's sequence numbers have no gap.
         """
-        others = any(stream.well for stream in self.streams if stream is not state)
-        if state.well or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
+        others = any(stream.healthy for stream in self.streams if stream is not state)
+        if state.healthy or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
             return
         offer.given_up = True
         self._report_lost(offer.bound.batch, now)
@@ -266,4 +266,4 @@ class Spool:
     def _report_lost(self, batch: Batch, now: float) -> None:
         lost = summarize_dropped([BatchContent(batch.readings, batch.unobserved)], IN_DOUBT)
         for piece in split_content(lost) if lost.unobserved else ():
-            self._store.put(piece, now=now, keep=True)
+            self._storage.put(piece, now=now, keep=True)

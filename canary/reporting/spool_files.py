@@ -42,9 +42,9 @@ class _Segment:
     number: int
     path: Path
     size: int = 0
-    last: int = 0
-    read: int = 0
-    waiting: int = 0
+    last_entry: int = 0
+    read_offset: int = 0
+    unread_count: int = 0
 
 
 class DiskStore:
@@ -66,10 +66,10 @@ class DiskStore:
         self._segments: deque[_Segment] = deque()
         self._memory: deque[tuple[int, float, BatchContent, int]] = deque()
         self._memory_cost = 0
-        self._slots: dict[str, tuple[int, Slot]] = {}
-        self._tail: int | None = None
-        self._number = self._upto = self._serial = self._last_segment = 0
-        self._taken = 0
+        self._slot_by_boot: dict[str, tuple[int, Slot]] = {}
+        self._tail_fd: int | None = None
+        self._last_entry = self._batched_upto = self._slot_serial = self._last_segment = 0
+        self._taken_upto = 0
         self._put_at = self._reported_at = 0.0
         self._healthy = True
         self.last_at: float | None = None
@@ -81,7 +81,7 @@ class DiskStore:
 
     @property
     def _on_disk(self) -> int:
-        return sum(segment.waiting for segment in self._segments)
+        return sum(segment.unread_count for segment in self._segments)
 
     @property
     def bytes_on_disk(self) -> int:
@@ -91,9 +91,9 @@ class DiskStore:
     def close(self) -> None:
         """Write the entries in memory to disk, and unlock the folder."""
         self._spill(self._put_at)
-        for fd, _ in self._slots.values():
+        for fd, _ in self._slot_by_boot.values():
             os.close(fd)
-        self._slots = {}
+        self._slot_by_boot = {}
         self._close_tail()
         self._lock.close()
 
@@ -101,10 +101,10 @@ class DiskStore:
 
     def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
         """Append an entry, and write it to disk unless it is about to be sent and no older entry waits in memory."""
-        self._number += 1
+        self._last_entry += 1
         self._put_at = now
         size = cost(content)
-        self._memory.append((self._number, now, content, size))
+        self._memory.append((self._last_entry, now, content, size))
         self._memory_cost += size
         if keep or len(self._memory) > 1:
             self._spill(now)
@@ -119,15 +119,15 @@ class DiskStore:
             size = cost(content)
             if contents and total + size > max_cost:
                 return contents
-            segment.read += HEAD_BYTES + len(frame.payload)
-            segment.waiting -= 1
-            self._taken = frame.number
+            segment.read_offset += HEAD_BYTES + len(frame.payload)
+            segment.unread_count -= 1
+            self._taken_upto = frame.number
             contents.append(content)
             total += size
         while self._memory and not self._on_disk and (not contents or total + self._memory[0][3] <= max_cost):
             number, _, content, size = self._memory.popleft()
             self._memory_cost -= size
-            self._taken = number
+            self._taken_upto = number
             total += size
             contents.append(content)
         return contents
@@ -135,13 +135,13 @@ class DiskStore:
     def _peek(self) -> tuple[_Segment, SpoolRecord] | None:
         """Return the oldest unread record on disk. Files are deleted only once :meth:`bind` records them as read."""
         for segment in self._segments:
-            if segment.read >= segment.size:
+            if segment.read_offset >= segment.size:
                 continue
             frame = _read(segment)
             if frame is not None:
                 return segment, frame
-            logger.error("%s: %d records are damaged and lost", segment.path, segment.waiting)
-            segment.read, segment.waiting = segment.size, 0
+            logger.error("%s: %d records are damaged and lost", segment.path, segment.unread_count)
+            segment.read_offset, segment.unread_count = segment.size, 0
         return None
 
     def _spill(self, now: float) -> None:
@@ -159,8 +159,8 @@ class DiskStore:
             dropped.append(content)
         if dropped:
             lost = summarize_dropped(dropped, SPOOL_FULL)
-            self._number += 1
-            self._memory.append((self._number, now, lost, cost(lost)))
+            self._last_entry += 1
+            self._memory.append((self._last_entry, now, lost, cost(lost)))
             self._memory_cost += cost(lost)
         while self.bytes_on_disk > self._max_bytes and len(self._segments) > 1:
             self._drop_oldest(now)
@@ -176,22 +176,22 @@ class DiskStore:
         self._track_write_error(None)
         segment = self._segments[-1]
         segment.size += len(record)
-        segment.last = number
-        segment.waiting += 1
+        segment.last_entry = number
+        segment.unread_count += 1
         return True
 
     def _tail_for(self, size: int) -> int:
         """Return the descriptor of the segment to append ``size`` bytes to, starting a new segment if necessary."""
-        if self._tail is not None and self._segments and self._segments[-1].size + size > self._segment_bytes:
+        if self._tail_fd is not None and self._segments and self._segments[-1].size + size > self._segment_bytes:
             self._close_tail()
-        if self._tail is None or not self._segments:
+        if self._tail_fd is None or not self._segments:
             self._close_tail()
             number = 1 + (self._segments[-1].number if self._segments else self._last_segment)
             path = self._folder / f"queue-{number}"
-            self._tail = self._open(path, os.O_TRUNC)
+            self._tail_fd = self._open(path, os.O_TRUNC)
             self._last_segment = number
             self._segments.append(_Segment(number, path))
-        return self._tail
+        return self._tail_fd
 
     def _open(self, path: Path, flags: int = 0) -> int:
         """Open a file for writing. Fail if its directory entry cannot be synced, since its data could be lost."""
@@ -204,22 +204,22 @@ class DiskStore:
         return fd
 
     def _close_tail(self) -> None:
-        if self._tail is not None:
-            os.close(self._tail)
-            self._tail = None
+        if self._tail_fd is not None:
+            os.close(self._tail_fd)
+            self._tail_fd = None
 
     def _drop_oldest(self, now: float) -> None:
         """Drop the oldest segment, and append one record that names it and counts its results as unobserved."""
         segment = self._segments.popleft()
         rest = []
         while (frame := _read(segment)) is not None:
-            segment.read += HEAD_BYTES + len(frame.payload)
+            segment.read_offset += HEAD_BYTES + len(frame.payload)
             rest.append(_content(frame))
         lost = summarize_dropped(rest, SPOOL_FULL)
         if lost.unobserved:
-            self._number += 1
-            if not self._append(pack(self._number, now, lost, segment.number), self._number):
-                self._memory.append((self._number, now, lost, cost(lost)))
+            self._last_entry += 1
+            if not self._append(pack(self._last_entry, now, lost, segment.number), self._last_entry):
+                self._memory.append((self._last_entry, now, lost, cost(lost)))
                 self._memory_cost += cost(lost)
         self._delete_segment(segment)
 
@@ -235,16 +235,18 @@ class DiskStore:
         The same record holds the queue's read position and the time up to which all results have been saved.
         """
         del now  # a batch may be built long after its results
-        self._upto = max(self._upto, self._taken)
-        replaced = self._slots.get(instead_of) if instead_of else None
-        self._serial += 1
+        self._batched_upto = max(self._batched_upto, self._taken_upto)
+        replaced = self._slot_by_boot.get(instead_of) if instead_of else None
+        self._slot_serial += 1
         at = self._reported_at = self._reported_at if self._memory else self._put_at
-        slot = Slot(bound.stream, self._serial, self._upto, at, bound.body, replaced[1].serial if replaced else 0)
+        slot = Slot(
+            bound.stream, self._slot_serial, self._batched_upto, at, bound.body, replaced[1].serial if replaced else 0
+        )
         self._write_slot(bound.batch.boot, slot)
         if replaced and instead_of:
             old = replaced[1]
-            self._write_slot(instead_of, Slot(old.stream, old.serial, self._upto, at))
-        while self._segments and self._segments[0].last <= self._upto:
+            self._write_slot(instead_of, Slot(old.stream, old.serial, self._batched_upto, at))
+        while self._segments and self._segments[0].last_entry <= self._batched_upto:
             if len(self._segments) == 1:
                 self._close_tail()
             self._delete_segment(self._segments.popleft())
@@ -252,20 +254,20 @@ class DiskStore:
     def settle(self, bound: BoundBatch) -> None:
         """Empty the batch's slot, or delete the slot if it is from an earlier process run."""
         boot = bound.batch.boot
-        known = self._slots.get(boot)
+        known = self._slot_by_boot.get(boot)
         if known is None:
             with contextlib.suppress(OSError):
                 (self._folder / f"bound-{boot}").unlink()
                 self._sync_names(self._folder)
             return
         slot = known[1]
-        self._write_slot(boot, Slot(slot.stream, slot.serial, self._upto, slot.at))
+        self._write_slot(boot, Slot(slot.stream, slot.serial, self._batched_upto, slot.at))
 
     def _write_slot(self, boot: str, slot: Slot) -> None:
         try:
-            known = self._slots.get(boot)
+            known = self._slot_by_boot.get(boot)
             fd = known[0] if known else self._open(self._folder / f"bound-{boot}")
-            self._slots[boot] = (fd, slot)
+            self._slot_by_boot[boot] = (fd, slot)
             _write_all(fd, pack_slot(slot), 0)
             self._sync(fd)
         except OSError as error:
@@ -284,8 +286,8 @@ class DiskStore:
         """Restore the queue's read position and the unacknowledged batches from the files of earlier runs."""
         slots = {path: read_slot(path.read_bytes()) for path in self._folder.glob("bound-*")}
         known = [slot for slot in slots.values() if slot is not None]
-        self._upto = self._taken = max((slot.upto for slot in known), default=0)
-        self._serial = max((slot.serial for slot in known), default=0)
+        self._batched_upto = self._taken_upto = max((slot.upto for slot in known), default=0)
+        self._slot_serial = max((slot.serial for slot in known), default=0)
         times = [slot.at for slot in known]
         replaced = {slot.instead_of for slot in known if slot.instead_of}
         for path, slot in sorted(slots.items(), key=lambda item: item[1].serial if item[1] else 0):
@@ -295,7 +297,7 @@ class DiskStore:
             if path.name == f"bound-{bound.batch.boot}":
                 self.earlier.append(bound)
         times += self._read_segments()
-        self._number = max(self._number, self._upto)
+        self._last_entry = max(self._last_entry, self._batched_upto)
         self.last_at = max(times, default=None)
         self._put_at = self._reported_at = self.last_at or 0.0
         self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
@@ -304,7 +306,7 @@ class DiskStore:
         """Save the queue's read position in a slot of its own, then delete the finished slots that held it."""
         if self.last_at is not None:
             path = self._folder / "bound-nothing"
-            data = pack_slot(Slot("", self._serial, self._upto, self.last_at))
+            data = pack_slot(Slot("", self._slot_serial, self._batched_upto, self.last_at))
             fresh = self._folder / "fresh"
             with fresh.open("wb", buffering=0) as file:
                 _write_all(file.fileno(), data, 0)
@@ -326,14 +328,14 @@ class DiskStore:
             records = contents[number]
             segment = _Segment(number, paths[number])
             times += [frame.at for _, frame in records]
-            waiting = [frame for _, frame in records if frame.number > self._upto]
+            waiting = [frame for _, frame in records if frame.number > self._batched_upto]
             if number in dropped_segments or not waiting:
                 self._delete_segment(segment)
                 continue
-            segment.size, segment.last, segment.waiting = records[-1][0], records[-1][1].number, len(waiting)
-            end, first = next(record for record in records if record[1].number > self._upto)
-            segment.read = end - HEAD_BYTES - len(first.payload)
-            self._number = max(self._number, segment.last)
+            segment.size, segment.last_entry, segment.unread_count = records[-1][0], records[-1][1].number, len(waiting)
+            end, first = next(record for record in records if record[1].number > self._batched_upto)
+            segment.read_offset = end - HEAD_BYTES - len(first.payload)
+            self._last_entry = max(self._last_entry, segment.last_entry)
             self._segments.append(segment)
         return times
 
@@ -360,12 +362,12 @@ def _write_all(fd: int, data: bytes, offset: int) -> None:
 
 def _read(segment: _Segment) -> SpoolRecord | None:
     """Return the segment's next unread record, or None at its end or at a damaged record."""
-    if segment.read >= segment.size:
+    if segment.read_offset >= segment.size:
         return None
     try:
         with segment.path.open("rb", buffering=0) as file:
-            head = os.pread(file.fileno(), HEAD_BYTES, segment.read)
-            data = head + os.pread(file.fileno(), max(0, length_of(head)), segment.read + HEAD_BYTES)
+            head = os.pread(file.fileno(), HEAD_BYTES, segment.read_offset)
+            data = head + os.pread(file.fileno(), max(0, length_of(head)), segment.read_offset + HEAD_BYTES)
     except OSError:
         return None
     return next((frame for _, frame in frames(data)), None)

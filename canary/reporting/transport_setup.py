@@ -44,18 +44,20 @@ class ResultTransport:
 
     spool: Spool
     transports: Sequence[Transport]
-    told_until: float | None
+    reported_until: float | None
 
     def report_absence(self, config: CanaryConfig, host: Host, host_count: int, now: float) -> None:
         """Report the probes planned between the previous run and ``now`` as unobserved. Call it when probing begins.
 
         The previous run's last ``deadline_seconds`` are included, to cover the probes in flight when it ended.
         """
-        if self.told_until is None:
+        if self.reported_until is None:
             return
-        missed = missed_probes(config, host, host_count, since=self.told_until - config.deadline_seconds, until=now)
+        missed = missed_probes(config, host, host_count, since=self.reported_until - config.deadline_seconds, until=now)
         if missed:
-            logger.info("%s was away since %.0f: %d probes", host.name, self.told_until, sum(u.count for u in missed))
+            logger.info(
+                "%s was away since %.0f: %d probes", host.name, self.reported_until, sum(u.count for u in missed)
+            )
             self.spool.add(BatchContent(unobserved=missed), None, now)
 
 

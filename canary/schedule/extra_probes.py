@@ -67,10 +67,10 @@ class QuarantineTarget(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(slots=True)
 class _QuarantineEntry:
-    asked_at: float
+    probed_at: float
     failed_at: float
-    good: int = 0
-    under_way: bool = False
+    successes: int = 0
+    in_flight: bool = False
 
 
 class Quarantine:
@@ -98,19 +98,19 @@ class Quarantine:
             if bad and self._is_on and len(self._entries) < MAX_QUARANTINED:
                 self._entries[target] = _QuarantineEntry(at, at)
             return
-        entry.under_way = False
-        entry.asked_at = max(entry.asked_at, at)
-        entry.good = 0 if bad else entry.good + 1
+        entry.in_flight = False
+        entry.probed_at = max(entry.probed_at, at)
+        entry.successes = 0 if bad else entry.successes + 1
         if bad:
             entry.failed_at = at
-        elif entry.good >= RECOVERY_SUCCESSES and at - entry.failed_at >= RECOVERY_SECONDS:
+        elif entry.successes >= RECOVERY_SUCCESSES and at - entry.failed_at >= RECOVERY_SECONDS:
             del self._entries[target]
 
     def record_no_result(self, target: QuarantineTarget) -> None:
         """Record that an extra probe gave no result, through the canary's own fault."""
         entry = self._entries.get(target)
         if entry is not None:
-            entry.under_way = False
+            entry.in_flight = False
 
     def retain_keys(self, keys: frozenset[PartitionKey]) -> None:
         """Drop the targets whose key is no longer in ``keys``."""
@@ -120,16 +120,16 @@ class Quarantine:
         """Return the targets to probe now, and mark them as in flight."""
         waiting = sorted(
             (
-                (entry.asked_at, target.cell.index, target.key.pk, target)
+                (entry.probed_at, target.cell.index, target.key.pk, target)
                 for target, entry in self._entries.items()
-                if not entry.under_way and at - entry.asked_at >= QUARANTINE_GAP_SECONDS
+                if not entry.in_flight and at - entry.probed_at >= QUARANTINE_GAP_SECONDS
             ),
             key=lambda waited: waited[:3],
         )
         chosen = tuple(waited[3] for waited in self._budget.spend(waiting, at))
         for target in chosen:
-            self._entries[target].under_way = True
-            self._entries[target].asked_at = at
+            self._entries[target].in_flight = True
+            self._entries[target].probed_at = at
         return chosen
 
 
@@ -146,16 +146,16 @@ class Confirmer:
 
     def __init__(self, zone: str, cells: Iterable[Cell], per_minute: int) -> None:
         self._zone = zone
-        self._cells = {(cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
+        self._cell_by_key = {(cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
         self._per_minute = per_minute
-        self._spent: deque[float] = deque()
+        self._accepted_times: deque[float] = deque()
         self._probed_at: dict[Cell, float] = {}
         self.counts = dict.fromkeys(("looked", "own_zone", "unknown_cell", "twice", "budget"), 0)
         """The number of requests by result: ``looked`` if a probe was sent, or else the reason for skipping it."""
 
     def cell(self, request: ConfirmationRequest) -> Cell | None:
         """Return the cell that a request refers to, or None if this host does not probe it."""
-        return self._cells.get((request.endpoint, request.operation, request.connection))
+        return self._cell_by_key.get((request.endpoint, request.operation, request.connection))
 
     def accept(self, request: ConfirmationRequest, keys: Iterable[PartitionKey], at: float) -> Confirmation | None:
         """Return the attempt to make for a request at monotonic time ``at``, or None to skip it."""
@@ -164,29 +164,29 @@ class Confirmer:
         self.counts[skip_reason or "looked"] += 1
         if skip_reason is not None or cell is None:
             return None
-        self._spent.append(at)
+        self._accepted_times.append(at)
         self._probed_at[cell] = at
         key = next((key for key in keys if request.partition is not None and key.partition == request.partition), None)
         return Confirmation(cell, key, request.address)
 
     def _skip_reason(self, request: ConfirmationRequest, cell: Cell | None, at: float) -> str | None:
-        while self._spent and self._spent[0] <= at - MINUTE_SECONDS:
-            self._spent.popleft()
+        while self._accepted_times and self._accepted_times[0] <= at - MINUTE_SECONDS:
+            self._accepted_times.popleft()
         if request.zone == self._zone:
             return "own_zone"
         if cell is None:
             return "unknown_cell"
         if at - self._probed_at.get(cell, float("-inf")) < DUPLICATE_SECONDS:
             return "twice"
-        return "budget" if len(self._spent) >= self._per_minute else None
+        return "budget" if len(self._accepted_times) >= self._per_minute else None
 
 
 @dataclass(slots=True)
 class _Watched:
     address: str | None
     until: float
-    looked_at: float
-    looks: int = 0
+    probed_at: float
+    probe_count: int = 0
 
 
 class CloseWatch:
@@ -200,30 +200,32 @@ class CloseWatch:
     def __init__(self, per_second: float) -> None:
         self._is_on = per_second > 0
         self._budget = Budget(per_second, 2.0)
-        self._cells: dict[Cell, _Watched] = {}
+        self._watched: dict[Cell, _Watched] = {}
 
     def __len__(self) -> int:
         """Return the number of watched cells."""
-        return len(self._cells)
+        return len(self._watched)
 
     def failed(self, cell: Cell, address: str | None, at: float) -> None:
         """Start or extend the watch on a cell that failed at monotonic time ``at``, for this host or another zone."""
-        known = self._cells.get(cell)
+        known = self._watched.get(cell)
         if known is not None:
             known.address, known.until = address or known.address, at + WATCH_SECONDS
-        elif self._is_on and len(self._cells) < MAX_WATCHED:
-            self._cells[cell] = _Watched(address, at + WATCH_SECONDS, at)
+        elif self._is_on and len(self._watched) < MAX_WATCHED:
+            self._watched[cell] = _Watched(address, at + WATCH_SECONDS, at)
 
     def due(self, at: float) -> tuple[Confirmation, ...]:
         """Return the probes to start now, longest-waiting first."""
-        self._cells = {cell: watched for cell, watched in self._cells.items() if at < watched.until}
+        self._watched = {cell: watched for cell, watched in self._watched.items() if at < watched.until}
         waiting = [
-            (w.looked_at, cell.index, cell) for cell, w in self._cells.items() if at - w.looked_at >= WATCH_GAP_SECONDS
+            (w.probed_at, cell.index, cell)
+            for cell, w in self._watched.items()
+            if at - w.probed_at >= WATCH_GAP_SECONDS
         ]
         chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
         return tuple(self._next_probe(cell, at) for _, _, cell in chosen)
 
     def _next_probe(self, cell: Cell, at: float) -> Confirmation:
-        watched = self._cells[cell]
-        watched.looked_at, watched.looks = at, watched.looks + 1
-        return Confirmation(cell, None, watched.address if watched.looks % 3 else None)
+        watched = self._watched[cell]
+        watched.probed_at, watched.probe_count = at, watched.probe_count + 1
+        return Confirmation(cell, None, watched.address if watched.probe_count % 3 else None)

@@ -129,26 +129,26 @@ def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
     return tuple(slot / total for slot in slots(cell_count, host_count, rank))
 
 
-def key_index(tick: int, cell: int, rank: int, keys: int) -> int:
+def key_index(tick: int, cell: int, rank: int, key_count: int) -> int:
     """Return the index of the key to probe at ``tick``. It advances each tick, and is offset by cell and host."""
-    return (tick + cell + rank) % keys
+    return (tick + cell + rank) % key_count
 
 
-def address_index(tick: int, cell: int, rank: int, keys: int) -> int:
+def address_index(tick: int, cell: int, rank: int, key_count: int) -> int:
     """Return the index into the sorted addresses at ``tick``, to be taken modulo their number.
 
     It advances each tick, and once more after each round over the keys, so that every key meets every address.
     """
-    return tick % keys + tick // keys + cell + rank
+    return tick % key_count + tick // key_count + cell + rank
 
 
-def item_kind(operation: OperationClass, tick: int, keys: int) -> ItemKind:
+def item_kind(operation: OperationClass, tick: int, key_count: int) -> ItemKind:
     """Return the kind of item that a tick uses.
 
     In every cycle of four rounds, the last round uses the ``BRIEF`` item. In the second round, reads use a ``PEER``
     item. All other probes use the ``MAIN`` item.
     """
-    turn = tick // keys % 4
+    turn = tick // key_count % 4
     if operation not in SINGLE_ITEM_OPERATIONS:
         return ItemKind.MAIN
     if turn == 3:
@@ -160,15 +160,15 @@ SINGLE_ITEM_OPERATIONS = frozenset({OperationClass.WRITE, OperationClass.STRONG_
 """Operations on one item."""
 
 
-def is_second_turn(tick: int, keys: int) -> bool:
+def is_delete_cycle(tick: int, key_count: int) -> bool:
     """Return True in every other cycle of four rounds, in which brief items are deleted rather than written."""
-    return tick // keys // 4 % 2 == 1
+    return tick // key_count // 4 % 2 == 1
 
 
-def peer(all_hosts: Sequence[Host], own_host: Host, tick: int, keys: int) -> Host | None:
+def peer(all_hosts: Sequence[Host], own_host: Host, tick: int, key_count: int) -> Host | None:
     """Return the host in another zone whose item is read at this tick, in rotation, or None with only one zone."""
     others = [host for host in all_hosts if host.zone != own_host.zone]
-    return others[(tick // keys // 4 + own_host.rank) % len(others)] if others else None
+    return others[(tick // key_count // 4 + own_host.rank) % len(others)] if others else None
 
 
 def candidate_key(number: int) -> str:

@@ -20,7 +20,7 @@ BACKOFF_DIVISOR = 20.0
 RECOVERY_SECONDS = 75.0
 """Rechecks stop once a check has been healthy for this long."""
 BURST = 4
-MAX_FOLLOWED = 256
+MAX_RECHECKED = 256
 
 
 @dataclass(slots=True)
@@ -31,7 +31,7 @@ class _RecheckState:
     began_at: float
     changed_at: float
     failed_at: float
-    asked_at: float
+    probed_at: float
     is_bad: bool = True
 
 
@@ -42,18 +42,18 @@ class Rechecks:
         self._deadlines = deadlines
         self._is_on = per_second > 0
         self._budget = Budget(per_second, BURST)
-        self._followed: dict[Cell, _RecheckState] = {}
+        self._states: dict[Cell, _RecheckState] = {}
 
     def __len__(self) -> int:
         """Return the number of checks being rechecked."""
-        return len(self._followed)
+        return len(self._states)
 
     def record_result(self, cell: Cell, address: str | None, *, is_bad: bool, at: float) -> None:
         """Record the result of an attempt at ``address`` that ended at monotonic time ``at``."""
-        state = self._followed.get(cell)
+        state = self._states.get(cell)
         if state is None:
-            if is_bad and self._is_on and len(self._followed) < MAX_FOLLOWED:
-                self._followed[cell] = _RecheckState(address, at, at, at, at)
+            if is_bad and self._is_on and len(self._states) < MAX_RECHECKED:
+                self._states[cell] = _RecheckState(address, at, at, at, at)
             return
         if is_bad and not state.is_bad:
             state.address = address
@@ -67,24 +67,22 @@ class Rechecks:
 
     def due(self, at: float) -> tuple[Confirmation, ...]:
         """Return the rechecks to start now, each at the address that failed, longest-waiting first."""
-        self._followed = {
+        self._states = {
             cell: state
-            for cell, state in self._followed.items()
+            for cell, state in self._states.items()
             if state.is_bad or at - state.failed_at < RECOVERY_SECONDS
         }
         waiting = [
-            (state.asked_at, cell.index, cell)
-            for cell, state in self._followed.items()
-            if self._is_due(cell, state, at)
+            (state.probed_at, cell.index, cell) for cell, state in self._states.items() if self._is_due(cell, state, at)
         ]
         chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
         return tuple(self._next_recheck(cell, at) for _, _, cell in chosen)
 
     def _is_due(self, cell: Cell, state: _RecheckState, at: float) -> bool:
         gap = max(self._deadlines[cell.endpoint] / MAX_IN_FLIGHT, (at - state.changed_at) / BACKOFF_DIVISOR)
-        return at - state.asked_at >= gap
+        return at - state.probed_at >= gap
 
     def _next_recheck(self, cell: Cell, at: float) -> Confirmation:
-        state = self._followed[cell]
-        state.asked_at = at
+        state = self._states[cell]
+        state.probed_at = at
         return Confirmation(cell, None, state.address)

@@ -46,7 +46,7 @@ class SelfCheckResult:
     other_zones: dict[str, EchoResult] = field(default_factory=dict)
     lag_ms: float = 0.0
     clock_offset_ms: float | None = None
-    fd_share: float = 0.0
+    fd_ratio: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ def failed_checks(check: SelfCheckResult) -> tuple[str, ...]:
         "zones_unreachable": silent >= SILENT_ZONES,
         "loop_lag": check.lag_ms > LAG_LIMIT_MS,
         "clock_offset": offset is not None and abs(offset) > CLOCK_LIMIT_MS,
-        "fd_exhausted": check.fd_share > FD_LIMIT_RATIO,
+        "fd_exhausted": check.fd_ratio > FD_LIMIT_RATIO,
     }
     return tuple(name for name, wrong in failed_by_name.items() if wrong)
 
@@ -77,40 +77,42 @@ class HostHealth:
     """Tracks whether one host is trusted, across its self-checks."""
 
     def __init__(self) -> None:
-        self._in_a_row: dict[str, int] = {}
-        self._recused: tuple[str, ...] = ()
-        self._last_bad = 0.0
+        self._consecutive_failures: dict[str, int] = {}
+        self._untrusted_reasons: tuple[str, ...] = ()
+        self._last_failed_at = 0.0
 
     @property
     def recused(self) -> bool:
         """True while the host's results are untrusted."""
-        return bool(self._recused)
+        return bool(self._untrusted_reasons)
 
     def step(self, check: SelfCheckResult, at: float) -> TrustStatus:
         """Apply one self-check, made at monotonic time ``at``."""
         failed = failed_checks(check)
-        self._in_a_row = {name: self._in_a_row.get(name, 0) + 1 for name in failed}
-        confirmed = tuple(n for n, times in self._in_a_row.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag")
-        before = self._recused
+        self._consecutive_failures = {name: self._consecutive_failures.get(name, 0) + 1 for name in failed}
+        confirmed = tuple(
+            n for n, times in self._consecutive_failures.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag"
+        )
+        before = self._untrusted_reasons
         if failed:
-            self._last_bad = at
+            self._last_failed_at = at
         if confirmed:
-            self._recused = confirmed
-        elif at - self._last_bad >= RECOVERY_SECONDS:
-            self._recused = ()
-        return TrustStatus(bool(self._recused), self._recused, self._recused != before)
+            self._untrusted_reasons = confirmed
+        elif at - self._last_failed_at >= RECOVERY_SECONDS:
+            self._untrusted_reasons = ()
+        return TrustStatus(bool(self._untrusted_reasons), self._untrusted_reasons, self._untrusted_reasons != before)
 
     @property
     def suspicious(self) -> bool:
         """True if a check has failed once and should be repeated soon."""
-        return bool(self._in_a_row) and not self._recused
+        return bool(self._consecutive_failures) and not self._untrusted_reasons
 
 
 class LagLog:
     """Recent event loop stalls that were long enough to invalidate the attempts in flight."""
 
     def __init__(self, keep_seconds: float = 60.0) -> None:
-        self._keep = keep_seconds
+        self._keep_seconds = keep_seconds
         self._stalls: deque[tuple[float, float, float]] = deque()
         """Each stall's start, end and real duration, including any time that the machine was suspended."""
 
@@ -122,7 +124,7 @@ class LagLog:
         lost = woke - expected + suspended
         if lost * 1000 > LAG_SUSPECT_MS:
             self._stalls.append((expected, woke, lost))
-        while self._stalls and self._stalls[0][1] < woke - self._keep:
+        while self._stalls and self._stalls[0][1] < woke - self._keep_seconds:
             self._stalls.popleft()
 
     def overlaps(self, start: float, end: float, min_seconds: float = 0.0) -> bool:

@@ -122,7 +122,7 @@ class SelfCheckRunner:
         self._zone = zone
         self._network = network
         self._clock = clock
-        self._ticker = ticker
+        self._lag_ticker = ticker
         self._loopback_port = loopback_port
         self._echoes, self._peers = dict(echoes), frozenset(peers)
         self._addresses: dict[str, str] = {}
@@ -130,7 +130,7 @@ class SelfCheckRunner:
         self._on_change = on_change
         self._host_health = HostHealth()
         self._reasons: tuple[str, ...] = ()
-        self._last: SelfCheckResult | None = None
+        self._last_result: SelfCheckResult | None = None
         self._check_requested = asyncio.Event()
         self._next_early_check_at = 0.0
 
@@ -147,7 +147,7 @@ class SelfCheckRunner:
 
     def health(self) -> Health | None:
         """Return the host's health report, or None before the first self-check."""
-        check = self._last
+        check = self._last_result
         if check is None:
             return None
         return Health(
@@ -166,7 +166,7 @@ class SelfCheckRunner:
             self._check_requested.clear()
             check = await self._run_check()
             status = self._host_health.step(check, monotonic())
-            self._last, self._reasons = check, status.reasons
+            self._last_result, self._reasons = check, status.reasons
             if status.changed:
                 message = f"recused: {', '.join(status.reasons)}" if status.recused else "believed again"
                 logger.warning("%s is %s", self._host, message)
@@ -195,10 +195,10 @@ class SelfCheckRunner:
             loopback=loopback,
             own_zone=own[0],
             other_zones={zone: echo for zone, (echo, _) in by_zone.items() if zone not in self._peers},
-            lag_ms=self._ticker.worst_ms(self._host),
+            lag_ms=self._lag_ticker.worst_ms(self._host),
             # Use the smallest offset: if any other clock agrees with ours, assume that ours is right.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
-            fd_share=_fd_usage(),
+            fd_ratio=_fd_usage(),
         )
 
     async def _loopback(self) -> EchoResult:

@@ -25,7 +25,7 @@ class GateApi:
     """Handler of the deployment gate. ``store`` is the name of the catch-all service for the database's tables."""
 
     def __init__(self, engine: Engine, store: str) -> None:
-        self._engine, self._store = engine, store
+        self._engine, self._store_name = engine, store
 
     async def get(self, request: web.Request) -> web.Response:
         """Serve the request. Unknown parameters are rejected: a typo could promote a version that should be held."""
@@ -46,13 +46,13 @@ class GateApi:
         )
         config, evaluator = self._engine.config, self._engine.evaluator
         service, at = (
-            None if gate_query.service == self._store else gate_query.service,
+            None if gate_query.service == self._store_name else gate_query.service,
             max(self._engine.now(), evaluator.at),
         )
         inputs = GateInputs(
             at=at,
             sources=evaluator.versions.counts(service, at),
-            allowed=evaluator.intake.objective.allowed(service),
+            allowed=evaluator.statistics.objective.allowed(service),
             slow=config.objectives.slow.get(gate_query.service),
             stale_seconds=max(STALE_SECONDS, 3 * config.services.get(gate_query.service, 0)),
             blind=self._blind_reason(service, gate_query.version, at),
@@ -65,8 +65,11 @@ class GateApi:
         Any name is accepted while the engine knows no service yet.
         """
         engine = self._engine
-        known = {*engine.config.services, *(service or self._store for service in engine.evaluator.versions.services)}
-        wanted = name.strip() or (min(known) if len(known) == 1 else self._store)
+        known = {
+            *engine.config.services,
+            *(service or self._store_name for service in engine.evaluator.versions.services),
+        }
+        wanted = name.strip() or (min(known) if len(known) == 1 else self._store_name)
         if wanted in known or not known:
             return wanted
         suggestions = ", ".join(get_close_matches(wanted, known) or sorted(known)[:5])
@@ -77,7 +80,7 @@ class GateApi:
     def _blind_reason(self, service: str | None, version: str, at: float) -> str | None:
         """Return the reason why monitoring cannot currently vouch for this service and version, or None."""
         evaluator = self._engine.evaluator
-        if not self._engine.is_fed:
+        if not self._engine.is_receiving:
             return "monitoring is blind: the alarm engine gets nothing from the collector"
         observers = evaluator.versions.services.get(service, {})
         canaries = {observer.host for observer in observers if observer.source == CANARIES}

@@ -53,16 +53,16 @@ class HistoryApi:
         self._engine, self._services, self._tls = engine, services, tls
         self._cache: dict[str, _CachedGraphs] = {}
         self._locks = {name: asyncio.Lock() for name in RANGES}
-        self._slots = asyncio.Semaphore(MAX_WAITING)
+        self._request_limit = asyncio.Semaphore(MAX_WAITING)
 
     async def get(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/history?service=NAME&service=…&range=1d``."""
         range_name, names = parse_choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
         if not 1 <= len(names) <= MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name 1 to {MAX_SERVICES} services: ?service=shop&service=search")
-        if self._slots.locked():
+        if self._request_limit.locked():
             raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
-        async with self._slots, self._locks[range_name]:
+        async with self._request_limit, self._locks[range_name]:
             starts, cached = step_starts(range_name, self._engine.now()), self._cache.get(range_name)
             if cached is None or cached.starts != starts or time.monotonic() - (cached.at or 0.0) > CACHE_SECONDS:
                 cached = self._cache[range_name] = _CachedGraphs(starts)

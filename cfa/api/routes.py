@@ -200,7 +200,7 @@ class Api:
 
     def _reason_not_ready(self) -> str | None:
         engine = self._engine
-        if not engine.is_fed:
+        if not engine.is_receiving:
             return f"not fed: {engine.feed_error or 'the collector has nothing new'}"
         if len(engine.responding_cells) < engine.config.matrix_cells:
             return f"{len(engine.responding_cells)} of {engine.config.matrix_cells} cells have answered"

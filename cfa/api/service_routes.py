@@ -122,7 +122,7 @@ class ServicesApi:
         The database is read in batches, so that a search never delays a page.
         """
         evaluator, live, after = self._engine.evaluator, self._live_incidents(), ""
-        self.catalogue.update(evaluator.intake, evaluator.counters.counter_set.table_index)
+        self.catalogue.update(evaluator.statistics, evaluator.counters.counter_set.table_index)
         results = [
             incident
             for incident in live.values()

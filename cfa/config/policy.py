@@ -274,7 +274,7 @@ KINDS: MappingProxyType[str, ScopePolicy] = MappingProxyType(
         "node": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # From the routers of one zone to one storage node: the network between them.
         "path": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
-        # One operation failing everywhere points to code or a deployment, not a component (see LOGICAL_NATS).
+        # One operation failing everywhere points to code or a deployment, not a component (see OPERATION_PENALTY_NATS).
         "operation": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # A problem of the observer itself does not affect customers.
         "observer_zone": ScopePolicy(pages=False, sustained_seconds=2.0),

@@ -44,12 +44,12 @@ class Committer:
         self.error: str | None = None
         """The error that is blocking the current commit, if any."""
 
-    async def commit(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit] = Commit) -> int:
+    async def commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit] = Commit) -> int:
         """Commit events together with the state from ``build_state``, and return the number of new notifications.
 
         ``build_state`` is called after the notifications are planned, so that a snapshot taken by it includes them.
         """
-        commit = self._build_commit(events, durable)
+        commit = self._build_commit(events, build_state)
         return await self._write(lambda: self._store.apply(commit, self._clock()))
 
     async def decide(self, decide: Decide, *, since: float | None = None) -> int:
@@ -64,7 +64,7 @@ class Committer:
         events = decide(incidents)
         return self._store.apply(self._build_commit(events, Commit), self._clock()) if events else 0
 
-    def _build_commit(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit]) -> Commit:
+    def _build_commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit]) -> Commit:
         for event in events:
             is_internal = event.incident.is_internal and event.incident.state == "open"
             level = logging.ERROR if is_internal else logging.INFO
@@ -72,7 +72,7 @@ class Committer:
             logger.log(level, "%s %s: %s (%s)", event.incident.id, event.event, event.incident.severity, message)
         notifications = tuple(notification for event in events for notification in self.plan(event))
         return replace(
-            durable(), incidents=tuple((event.at, event.incident) for event in events), notifications=notifications
+            build_state(), incidents=tuple((event.at, event.incident) for event in events), notifications=notifications
         )
 
     async def _write(self, work: Callable[[], int]) -> int:

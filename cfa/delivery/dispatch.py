@@ -36,7 +36,7 @@ RESOLVED_SECONDS = 2 * ABANDON_AFTER_SECONDS
 
 A pending page is at most a day old.
 """
-SLI_SECONDS = 30 * 86400.0
+TIME_TO_PAGE_WINDOW_SECONDS = 30 * 86400.0
 
 
 class DeliveryMonitor:
@@ -52,15 +52,15 @@ class DeliveryMonitor:
         self._store = store
         self._outbox = outbox
         self._clock = clock
-        self._sli_at = float("-inf")
-        self._sli: dict[str, Any] = summary(())
+        self._time_to_page_at = float("-inf")
+        self._time_to_page: dict[str, Any] = summary(())
         self.added = Counter(dict.fromkeys(("fallback", "escalation", "follow", "pager_path"), 0))
         """The number of notifications added, by origin.
 
         The origins are ``fallback``, ``escalation``, ``follow`` (updates and resolves for those two) and ``pager_path``
         (incidents about a broken destination).
         """
-        self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._sli}
+        self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._time_to_page}
         """The ``delivery`` section of the status."""
 
     async def run(self) -> None:
@@ -103,9 +103,9 @@ class DeliveryMonitor:
             partial(self._evaluate_destinations, unhealthy, now), since=look_back
         )
         pending = await store.run(store.pending_counts)
-        if now - self._sli_at >= VIEW_SECONDS:
-            self._sli_at = now
-            self._sli = summary(await store.run(store.times_to_page, now - SLI_SECONDS))
+        if now - self._time_to_page_at >= VIEW_SECONDS:
+            self._time_to_page_at = now
+            self._time_to_page = summary(await store.run(store.times_to_page, now - TIME_TO_PAGE_WINDOW_SECONDS))
         self.view = {
             "destinations": [
                 {
@@ -118,7 +118,7 @@ class DeliveryMonitor:
                 }
                 for name in self._configured
             ],
-            "time_to_page": self._sli,
+            "time_to_page": self._time_to_page,
         }
 
     def _evaluate_destinations(

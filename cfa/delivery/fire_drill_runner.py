@@ -56,7 +56,7 @@ class FireDrillRunner(Collector):
     ) -> None:
         self._scheduled, self._config = config is not None, config or FireDrill()
         self._region, self._store, self._committer, self._clock = region, store, committer, clock
-        self._last: dict[str, Any] | None = None
+        self._latest_drill: dict[str, Any] | None = None
 
     async def run(self) -> None:
         """Poll until cancelled."""
@@ -84,7 +84,7 @@ class FireDrillRunner(Collector):
                     lambda incidents: update_late_tickets(self._config, drill, deliveries, incidents, now),
                     since=drill.opened_at,
                 )
-            self._last = view(self._config, drill, deliveries, now)
+            self._latest_drill = view(self._config, drill, deliveries, now)
 
     async def _real_pages(self) -> list[Incident]:
         return [incident for incident, _ in await self._store.run(self._store.open_pages) if not incident.is_test]
@@ -122,17 +122,19 @@ class FireDrillRunner(Collector):
     def view(self) -> dict[str, Any]:
         """Return the ``fire_drill`` field of the status's ``delivery`` section."""
         upcoming = scheduled_times(self._config, self._clock())[1] if self._scheduled else None
-        return {"next_at": upcoming, "objective_seconds": self._config.objective_seconds, "last": self._last}
+        return {"next_at": upcoming, "objective_seconds": self._config.objective_seconds, "last": self._latest_drill}
 
     # --- metrics --------------------------------------------------------------------------------------------------------
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics of the newest drill."""
-        if self._last is None:
+        if self._latest_drill is None:
             return
-        yield gauge("cfa_fire_drill_began_at_seconds", "Unix time of the latest drill's start", self._last["began_at"])
+        yield gauge(
+            "cfa_fire_drill_began_at_seconds", "Unix time of the latest drill's start", self._latest_drill["began_at"]
+        )
         seconds, in_time = (
-            {destination["name"]: destination[key] for destination in self._last["destinations"]}
+            {destination["name"]: destination[key] for destination in self._latest_drill["destinations"]}
             for key in ("seconds", "in_time")
         )
         yield gauge(

@@ -21,14 +21,14 @@ class DeliveryMetrics(Collector):
     """
 
     def __init__(
-        self, outbox: Outbox, dispatch: DeliveryMonitor, heartbeat: HeartbeatSender | None, *, alone: bool
+        self, outbox: Outbox, monitor: DeliveryMonitor, heartbeat: HeartbeatSender | None, *, alone: bool
     ) -> None:
-        self._outbox, self._dispatch, self._heartbeat, self._alone = outbox, dispatch, heartbeat, alone
+        self._outbox, self._monitor, self._heartbeat, self._alone = outbox, monitor, heartbeat, alone
 
     def collect(self) -> Iterator[Metric]:
         """Yield the delivery metrics. The 30-day statistics come from the database, so they survive a restart."""
         yield self._time_to_page()
-        stats, rows = self._dispatch.view["time_to_page"], self._dispatch.view["destinations"]
+        stats, rows = self._monitor.view["time_to_page"], self._monitor.view["destinations"]
         month = {"0.5": stats["p50_seconds"], "0.95": stats["p95_seconds"], "1": stats["most_seconds"]}
         yield quantiles(
             "cfa_time_to_page_month_seconds",
@@ -42,7 +42,7 @@ class DeliveryMetrics(Collector):
         yield counter(
             "cfa_second_route_notices",
             "Extra notifications, such as fallbacks and escalations",
-            self._dispatch.added,
+            self._monitor.added,
             "origin",
         )
         if (heartbeat := self._heartbeat) is not None:

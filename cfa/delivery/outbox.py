@@ -67,12 +67,12 @@ class Outbox:
     ) -> None:
         self._store = store
         self._destinations = tuple(destinations)
-        self._paces = dict(paces or {})
+        self._pacers = dict(paces or {})
         self._clock = clock
         self._jitter = jitter
-        self._permit = permit
+        self._lease_seconds_left = permit
         self._supervise = supervise
-        self._wakes = {destination.name: asyncio.Event() for destination in self._destinations}
+        self._wake_events = {destination.name: asyncio.Event() for destination in self._destinations}
         outcomes = ("delivered", "failed", "abandoned")
         self.outcomes = {(destination.name, outcome): 0 for destination in self._destinations for outcome in outcomes}
         """Attempts by destination and outcome. The counters start at zero so that metrics show the first failure."""
@@ -91,7 +91,7 @@ class Outbox:
 
     def wake(self) -> None:
         """Signal that new notifications are in the database."""
-        for event in self._wakes.values():
+        for event in self._wake_events.values():
             event.set()
 
     async def run(self) -> None:
@@ -116,14 +116,14 @@ class _DestinationWorker:
         self._outbox = outbox
         self._store = outbox._store
         self._destination = destination
-        self._pace = outbox._paces.get(destination.name) or Pacer(can_batch=False)
+        self._pacer = outbox._pacers.get(destination.name) or Pacer(can_batch=False)
         self._busy: set[str] = set()
         """The ids of the incidents with a delivery in flight."""
         self._slow: set[str] = set()
         """The busy incidents that have waited long for a response, and no longer hold other messages back."""
-        self._refreshed: dict[str, float] = {}
+        self._last_sent_at: dict[str, float] = {}
         self._paused_until = 0.0
-        self._wake = outbox._wakes[destination.name]
+        self._wake = outbox._wake_events[destination.name]
 
     async def run(self) -> None:
         async with asyncio.TaskGroup() as deliveries:
@@ -144,19 +144,19 @@ class _DestinationWorker:
         """Start the deliveries that are due, and return the seconds until the next check."""
         # Nothing is sent twice, because the store runs its calls in order on one thread. A delivery that finished
         # before this query is already marked as delivered, and the incident of an unfinished one is still in _busy.
-        query = self._store.waiting if self._pace.is_batching else self._store.oldest_pending_per_incident
+        query = self._store.waiting if self._pacer.is_batching else self._store.oldest_pending_per_incident
         waiting = await self._store.run(query, self._destination.name)
         now = self._outbox._clock()
-        if self._outbox._permit() < MIN_LEASE_SECONDS:
+        if self._outbox._lease_seconds_left() < MIN_LEASE_SECONDS:
             return MIN_LEASE_SECONDS
         if (
             0 < (wait := self._paused_until - now) <= MAX_RETRY_AFTER_SECONDS
         ):  # a longer wait means the clock was set back
             return min(wait, MAX_POLL_SECONDS)
-        batches, wait = self._pace.choose(waiting, self._busy, now, slow=self._slow)
+        batches, wait = self._pacer.choose(waiting, self._busy, now, slow=self._slow)
         for batch in batches[: self._free_slots()]:
             self._busy |= {pending.notification.incident.id for pending in batch}
-            self._pace.record_sent(batch, now)
+            self._pacer.record_sent(batch, now)
             deliveries.create_task(self._deliver(batch))
         if self._destination.refresh_seconds is not None:
             await self._refresh(deliveries, {pending.notification.incident.id for pending in waiting}, now)
@@ -232,7 +232,7 @@ class _DestinationWorker:
             self._count("delivered")
             self._outbox.permanently_rejected.discard(pending.number)
             incident = pending.notification.incident
-            self._refreshed[incident.id] = now
+            self._last_sent_at[incident.id] = now
             if (
                 pending.notification.notify == "trigger"
                 and pending.notification.n == 1
@@ -266,7 +266,7 @@ class _DestinationWorker:
         began = clock()
         while not attempt.done():
             waited = clock() - began
-            left = min(ATTEMPT_TIMEOUT_SECONDS - waited, self._outbox._permit())
+            left = min(ATTEMPT_TIMEOUT_SECONDS - waited, self._outbox._lease_seconds_left())
             if left <= 0:
                 raise DeliveryFailed(f"no answer within {waited:.0f} s")
             if waited >= UNANSWERED_SECONDS and not incidents <= self._slow:
@@ -288,10 +288,10 @@ class _DestinationWorker:
             notification for notification, incident in delivered if notification.is_end == (incident.state == "closed")
         ]
         names = {notification.incident.id for notification in current}
-        self._refreshed = {name: at for name, at in self._refreshed.items() if name in names}
+        self._last_sent_at = {name: at for name, at in self._last_sent_at.items() if name in names}
         for notification in current:
             name = notification.incident.id
-            fresh = now - self._refreshed.get(name, 0.0) < period
+            fresh = now - self._last_sent_at.get(name, 0.0) < period
             if not fresh and name not in waiting and name not in self._busy and self._free_slots():
                 self._busy.add(name)
                 deliveries.create_task(self._resend(notification, now))
@@ -306,7 +306,7 @@ class _DestinationWorker:
         except DeliveryFailed:
             self._count("refresh_failed")
         finally:
-            self._refreshed[notification.incident.id] = now
+            self._last_sent_at[notification.incident.id] = now
             self._release({notification.incident.id})
 
     def _count(self, outcome: str) -> None:

@@ -29,7 +29,7 @@ class Pacer:
         self._can_batch = can_batch
         self._group_seconds = group_seconds
         self._max_per_minute = most_per_minute
-        self._sent: deque[float] = deque()
+        self._send_times: deque[float] = deque()
         self._paged_at = float("-inf")
         self._last_sent_at = float("-inf")
         self._drill_id: str | None = None
@@ -66,7 +66,7 @@ class Pacer:
         due.sort(key=lambda rows: (rows[0].notification.notify != "trigger", rows[0].number))
         quota = self._remaining_quota(now)
         if quota <= 0:
-            return [], min(wait, self._sent[0] + MINUTE - now)
+            return [], min(wait, self._send_times[0] + MINUTE - now)
         if not self.is_batching:
             return [(rows[0],) for rows in due[: int(min(quota, len(due)))]], wait
         if any(name != self._drill_id and name not in slow for name in busy):
@@ -88,7 +88,7 @@ class Pacer:
         if batch[0].notification.incident.is_test:
             self._drill_id = batch[0].notification.incident.id
             return
-        self._sent.append(now)
+        self._send_times.append(now)
         self._last_sent_at = now
         if any(pending.notification.notify == "trigger" for pending in batch):
             self._paged_at = now
@@ -97,9 +97,9 @@ class Pacer:
         """Return how many more messages the limit per minute allows now."""
         if self._max_per_minute is None:
             return float("inf")
-        while self._sent and self._sent[0] <= now - MINUTE:
-            self._sent.popleft()
-        return self._max_per_minute - len(self._sent)
+        while self._send_times and self._send_times[0] <= now - MINUTE:
+            self._send_times.popleft()
+        return self._max_per_minute - len(self._send_times)
 
     def _held_until(self, due: Sequence[Sequence[PendingNotification]], now: float) -> float:
         """Return the time until which grouping holds the due notifications back.

@@ -53,7 +53,7 @@ SNAPSHOT_TIME_FRACTION = 0.02
 MAX_BACKOFF_SECONDS = 5.0
 YIELD_SECONDS = 0.02
 """Time spent evaluating entries before yielding to the API and the deliveries."""
-FED_SECONDS = 10.0
+RECEIVING_SECONDS = 10.0
 """The engine is ready if it has evaluated an entry within this time."""
 
 
@@ -79,12 +79,12 @@ class Engine:
         self.cursor = 0
         self.responding_cells: set[Cell] = set()
         """The combinations of zone, endpoint, operation and connection type that have responded to a probe."""
-        self.fed_at: float | None = None
+        self.last_entry_at: float | None = None
         """Monotonic time of the last entry; None before the first entry of this process run."""
         self._feed_error: str | None = None
         self._feed_since: float | None = None
-        self.gaps = 0
-        self.entries = 0
+        self.feed_gaps = 0
+        self.entries_evaluated = 0
         self.step_seconds = 0.0
         self.counter_incidents: Callable[[], list[Incident]] = list
         """Callback that returns the open incidents of the counter pipeline, which commits to the same database."""
@@ -93,16 +93,16 @@ class Engine:
         self._store = store
         self._feed = feed
         self._actions = ActionQueue(evaluator)
-        self._merged = feed if isinstance(feed, MergedFeed) else None
+        self._merged_feed = feed if isinstance(feed, MergedFeed) else None
         self._planner = planner
         self._clock = clock
         self._monotonic = monotonic
         self._committer = Committer(store, planner.plan, clock=clock)
         self._received_at = 0.0
-        self._anchor = (clock(), monotonic())
+        self._clock_anchor = (clock(), monotonic())
         self._saved_at = monotonic()
         self._save_period = SNAPSHOT_SECONDS
-        self._reconciled = False
+        self._orphans_closed = False
         self._committed_cursor = 0
         """The cursor that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
         self._uncommitted = False
@@ -133,13 +133,13 @@ class Engine:
                 snapshot.received_at,
                 cells,
             )
-            engine._anchor = (max(engine._anchor[0], snapshot.received_at), engine._anchor[1])
+            engine._clock_anchor = (max(engine._clock_anchor[0], snapshot.received_at), engine._clock_anchor[1])
             break
         else:
             engine = cls(config, store, feed, factory(config), Planner(routes, config.region), **clocks)
         engine._committed_cursor = await store.run(store.committed_cursor)
-        if engine._merged is not None:
-            engine._merged.resume(engine.cursor, engine._received_at)
+        if engine._merged_feed is not None:
+            engine._merged_feed.resume(engine.cursor, engine._received_at)
         engine._actions.load_for_replay(await store.run(store.actions_after, engine.evaluator.triage.applied))
         return engine
 
@@ -149,7 +149,7 @@ class Engine:
 
     def now(self) -> float:
         """Return UTC on the collector's clock: the time of the last entry plus the monotonic time since."""
-        at, mono = self._anchor
+        at, mono = self._clock_anchor
         return at + self._monotonic() - mono
 
     async def act(self, action: OperatorAction) -> ActionResult:
@@ -171,20 +171,20 @@ class Engine:
     @property
     def feeds(self) -> list[FeedState]:
         """The connection state of each configured collector."""
-        if self._merged is not None:
-            return self._merged.states()
+        if self._merged_feed is not None:
+            return self._merged_feed.states()
         error = self._feed_error if self._feed_since is not None else "not asked yet"
         return [FeedState(self.config.feed_urls[0], ok=error is None, since=self._feed_since, error=error)]
 
     @property
-    def seconds_since_fed(self) -> float | None:
+    def seconds_since_last_entry(self) -> float | None:
         """Seconds since the last entry; None before the first entry of this process run."""
-        return None if self.fed_at is None else self._monotonic() - self.fed_at
+        return None if self.last_entry_at is None else self._monotonic() - self.last_entry_at
 
     @property
-    def is_fed(self) -> bool:
+    def is_receiving(self) -> bool:
         """True if a feed entry has arrived within ``RECEIVING_SECONDS``."""
-        return self.fed_at is not None and self._monotonic() - self.fed_at <= FED_SECONDS
+        return self.last_entry_at is not None and self._monotonic() - self.last_entry_at <= RECEIVING_SECONDS
 
     async def run(self) -> None:
         """Run until cancelled, and save a final snapshot on exit."""
@@ -268,7 +268,7 @@ class Engine:
         if rejection is not None:
             return rejection
         self._uncommitted = True
-        recorded, events = self._actions.apply(action, after=self.cursor, at=at)
+        recorded, events = self._actions.perform(action, after=self.cursor, at=at)
         if stored is not None and not self._is_counter_incident(
             stored
         ):  # the counter pipeline reads actions on its incidents from the journal
@@ -310,8 +310,8 @@ class Engine:
             events = await self._step_all(entries)
             await self._save(events, snapshot=self._snapshot_due())
             self._uncommitted = False
-        if not self._reconciled and entries and self.cursor >= self._committed_cursor:
-            self._reconciled = True
+        if not self._orphans_closed and entries and self.cursor >= self._committed_cursor:
+            self._orphans_closed = True
             await self._close_orphans()
 
     async def _step_all(self, entries: list[FeedEntry]) -> list[IncidentEvent]:
@@ -330,12 +330,12 @@ class Engine:
 
     def _record_entry(self, entry: FeedEntry) -> None:
         self.cursor = entry.cursor
-        self.entries += 1
+        self.entries_evaluated += 1
         before, self._received_at = self._received_at, feed_time(self._received_at, entry.received_at)
         if self._received_at < before:
             logger.warning("the collector's clock was set back by %.0f s", before - self._received_at)
-        self.fed_at = self._monotonic()
-        self._anchor = (self._received_at, self.fed_at)
+        self.last_entry_at = self._monotonic()
+        self._clock_anchor = (self._received_at, self.last_entry_at)
         self.responding_cells |= responding_cells(entry, self.config.seldom_asked_seconds)
 
     def _snapshot_due(self) -> bool:
@@ -346,7 +346,7 @@ class Engine:
         await self._committer.commit(events, partial(self._build_commit, snapshot))
 
     def _build_commit(self, snapshot: bool) -> Commit:
-        forget_after, runs = self._merged.drain_journal() if self._merged else (None, ())
+        forget_after, runs = self._merged_feed.drain_journal() if self._merged_feed else (None, ())
         return Commit(
             cursor=self.cursor,
             received_at=self._received_at,
@@ -384,12 +384,12 @@ class Engine:
         numbering started over.
         """
         if oldest <= self.cursor:
-            self.gaps += 1
+            self.feed_gaps += 1
             logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)
             await self._store.run(self._store.forget_cursor)
             self._committed_cursor = 0
         elif self.cursor:
-            self.gaps += 1
+            self.feed_gaps += 1
             logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
         self.cursor = oldest - 1
 

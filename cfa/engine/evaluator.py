@@ -59,7 +59,7 @@ class Evaluator(EvaluatorState):
         elif self.canary_at is not None and self.at and at - self.at > BLIND_SECONDS:
             self.canary_at += at - self.at  # nothing at all arrived: a clock was set forward, or the collector was away
         self.at = at
-        self.intake.advance(self.at)
+        self.statistics.advance(self.at)
         self.servers.prune(self.at)
         early_events = [
             *self._detect_missing_canaries(self.at),
@@ -79,7 +79,7 @@ class Evaluator(EvaluatorState):
             self.joins.ingest(entry)
             self.stalled_archive.ingest(entry)
         if entry.host not in self.observers.untrusted:
-            self.intake.exclude(entry.excluded)
+            self.statistics.exclude(entry.excluded)
             self.versions.ingest(entry, self.at)
         events = [
             *self._detect_missing_canaries(self.at),
@@ -142,7 +142,7 @@ class Evaluator(EvaluatorState):
         if events:
             self._reset_after_close()
         for key in [key for key, incident in self.others.open.items() if incident.id == incident_id]:
-            events += self.others.apply(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
+            events += self.others.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
                 if detector.key == key:
                     detector.mark_resolved()
@@ -166,15 +166,15 @@ class Evaluator(EvaluatorState):
 
     def status(self, at: float, limit: int | None = None) -> dict[str, object]:
         """Return the body of ``GET /v1/status`` (``docs/reference/api.md``), with up to ``limit`` scopes per kind."""
-        cells = self.intake.matrix.view(max(at, self.at), self.intake.objective.allowed())
-        answered, expected = self.intake.matrix.responding_cells, self.config.matrix_cells
+        cells = self.statistics.matrix.view(max(at, self.at), self.statistics.objective.allowed())
+        answered, expected = self.statistics.matrix.responding_cells, self.config.matrix_cells
         return {
             "at": at,
             "region": self.config.region,
             "objective": self.config.objectives.default,
             "ready": answered >= max(1, expected),
             "cells_answered": answered,
-            "cells_expected": expected or len(self.intake.matrix.cells),
+            "cells_expected": expected or len(self.statistics.matrix.cells),
             **self.overview(at),
             "matrix": [cell for cell in cells if f"endpoint={cell['endpoint']}" not in self.config.removed],
             "availability": self.availability(at, limit),
@@ -194,8 +194,8 @@ class Evaluator(EvaluatorState):
 
     def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
         """Return the status's ``availability`` section: the rolling windows of each scope, for reads and writes."""
-        self.intake.windows.advance(max(at, self.at))
-        return availability_view(self.intake, max(at, self.at), limit)
+        self.statistics.windows.advance(max(at, self.at))
+        return availability_view(self.statistics, max(at, self.at), limit)
 
     def snapshot(self) -> bytes:
         """Serialise everything that :meth:`restore` needs as versioned msgpack."""
@@ -214,10 +214,10 @@ class Evaluator(EvaluatorState):
         for health in entry.health:
             if self.observers.apply_self_check(health, self.at):
                 self._retract_host(health.host)
-        self.intake.ingest(entry, trusted=entry.host not in self.observers.untrusted)
+        self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
         if entry.readings or entry.unobserved or entry.health:
             self.canary_at = self.at
-        failed = self.intake.last_bad_at
+        failed = self.statistics.last_bad_at
         if failed is not None and failed != self.failed_at:
             if self.failed_at is None or failed - self.failed_at > EPISODE_GAP_SECONDS or self.episode_at is None:
                 self.episode_at = min((f.at for r in entry.readings for f in r.failures), default=failed)
@@ -225,21 +225,21 @@ class Evaluator(EvaluatorState):
 
     def _retract_host(self, host: str) -> None:
         """Remove an untrusted host's results of the last minute from all statistics and open alerts."""
-        rows = self.intake.attempts.rows()
+        rows = self.statistics.attempts.rows()
         recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
-        node = self.intake.cube.node_index(("observer", (host,)))
+        node = self.statistics.cube.node_index(("observer", (host,)))
         if node >= 0 and len(recent):
             # Results from before the host was last readmitted were either retracted then or never counted.
             counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
-            self.intake.retract(recent.compress(counted & self.intake.cube.node_mask(node, recent["place"])))
-        self.intake.rebuild_evidence(self.observers.trusted_rows(self.intake.cube, recent))
+            self.statistics.retract(recent.compress(counted & self.statistics.cube.node_mask(node, recent["place"])))
+        self.statistics.rebuild_evidence(self.observers.trusted_rows(self.statistics.cube, recent))
         self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
         self.canaries.forget_candidates()
         self.canaries.recount(self._build_context())
 
     def _build_context(self) -> EvaluationContext:
         """Collect the read-only inputs that the canary detector needs for one evaluation."""
-        statistics = self.intake
+        statistics = self.statistics
         rows = self.observers.trusted_rows(statistics.cube, statistics.attempts.rows())
         episode_start = self.episode_at if self.episode_at is not None else self.at
         return EvaluationContext(
@@ -250,18 +250,18 @@ class Evaluator(EvaluatorState):
             rows=rows,
             failures=[f for f in statistics.attempts.failures if self.observers.is_trusted(f.host, f.received)],
             log_evidence=statistics.evidence.log_evidence(),
-            change=statistics.evidence.change_point,
+            change_point=statistics.evidence.change_point,
             failing_since=statistics.windows.failing_since,
-            log_threshold=shared_threshold(self.intake.evidence.log_evidence(), self._threshold()),
+            log_threshold=shared_threshold(self.statistics.evidence.log_evidence(), self._threshold()),
             alone_log_threshold=self._threshold(),
-            burning=self._burn_severities(),
+            burn_levels=self._burn_severities(),
             updates_per_year=statistics.evidence.updates_per_year(),
             allowed=statistics.allowed,
             allowed_by_default=statistics.objective.allowed(),
             servers=self.servers,
-            joins=self.joins,
-            recused=tuple(sorted(self.observers.untrusted)),
-            silent=self._silent_zones(),
+            request_outcomes=self.joins,
+            untrusted_hosts=tuple(sorted(self.observers.untrusted)),
+            silent_zones=self._silent_zones(),
             blamed=tuple(
                 alert.node
                 for alert in (*self.canaries.open, *self.canaries.closed)
@@ -271,12 +271,12 @@ class Evaluator(EvaluatorState):
 
     def _burn_severities(self) -> NDArray[np.int8] | None:
         """Return, for each scope, the severity of the burn-rate rules that it meets; None without rules or scopes."""
-        rules, allowed = self.config.burn_rates, np.array(self.intake.allowed_by_node)
-        return burn_rate_severities(self.intake.windows, allowed, rules) if rules and len(allowed) else None
+        rules, allowed = self.config.burn_rates, np.array(self.statistics.allowed_by_node)
+        return burn_rate_severities(self.statistics.windows, allowed, rules) if rules and len(allowed) else None
 
     def _threshold(self) -> float:
         """Return the evidence (a log likelihood ratio) that a scope needs, given the tolerated rate of false pages."""
-        return self.intake.evidence.log_threshold(self.config.false_pages_each)
+        return self.statistics.evidence.log_threshold(self.config.false_pages_each)
 
     def _silent_zones(self) -> tuple[str, ...]:
         """Return the zones in which all canaries have stopped reporting."""
@@ -292,7 +292,7 @@ class Evaluator(EvaluatorState):
             return []
         region = self.config.region
         servers = self.servers.assess({"region": region}, since, 0)
-        return self.others.apply(no_canaries.detect_silence(region, at, since, servers))
+        return self.others.record(no_canaries.detect_silence(region, at, since, servers))
 
     def _update_blindness(self, at: float) -> list[IncidentEvent]:
         """Track whether any canary is reporting, and update the open incidents once when that changes."""
@@ -311,16 +311,16 @@ class Evaluator(EvaluatorState):
             return True
         if self.failed_at is None or self.at - self.failed_at > SCAN_WINDOW_SECONDS:
             return False
-        log_evidence = self.intake.evidence.log_evidence()
+        log_evidence = self.statistics.evidence.log_evidence()
         has_enough_evidence = bool((log_evidence >= shared_threshold(log_evidence, self._threshold())).any())
-        return has_enough_evidence or self.intake.attempts.failed_sequence > self.looked_at_sequence
+        return has_enough_evidence or self.statistics.attempts.failed_sequence > self.looked_at_sequence
 
     def _evaluate(self) -> list[IncidentEvent]:
         """Find the scopes that explain recent probe failures, and open, update or close their incidents."""
         if not self._needs_evaluation():
             return []
-        self.evaluated_at, self.looked_at_sequence = self.at, self.intake.attempts.failed_sequence
-        self.observers.readmit(self.intake.cube, self.intake.attempts.rows(), self.at)
+        self.evaluated_at, self.looked_at_sequence = self.at, self.statistics.attempts.failed_sequence
+        self.observers.readmit(self.statistics.cube, self.statistics.attempts.rows(), self.at)
         context = self._build_context()
         scan, explanations = self._explain(context)
         self.canaries.track_candidates(explanations, context)
@@ -338,7 +338,7 @@ class Evaluator(EvaluatorState):
         events: list[IncidentEvent] = []
         for detector in self.detectors:
             detection = detector.evaluate(self.at, self.others.open.get(detector.key))
-            events += self.others.apply(detection) if detection else []
+            events += self.others.record(detection) if detection else []
         return events
 
     def _explain(self, context: EvaluationContext) -> tuple[ScopeScan | None, tuple[Explanation, ...]]:
@@ -357,8 +357,8 @@ class Evaluator(EvaluatorState):
                 explanation.node, self.at, STABLE_PAGE_SECONDS
             )
             recent_rows = context.rows.compress(context.rows["at"] >= context.since)
-            if stable and self.observers.is_contradicted(self.intake.cube, recent_rows, explanation):
-                host = self.intake.cube.nodes[explanation.node][1][0]
+            if stable and self.observers.is_contradicted(self.statistics.cube, recent_rows, explanation):
+                host = self.statistics.cube.nodes[explanation.node][1][0]
                 self.observers.mark_untrusted(host, self.at)
                 self._retract_host(host)
                 distrusted = True
@@ -366,13 +366,13 @@ class Evaluator(EvaluatorState):
 
     def _reset_after_close(self) -> None:
         """Reset the evidence after an incident has closed, and end the failure episode if none is left open."""
-        keep = np.zeros(self.intake.evidence.size, np.bool_)
+        keep = np.zeros(self.statistics.evidence.size, np.bool_)
         keep[[alert.node for alert in self.canaries.open]] = True
-        self.intake.evidence.reset(keep)
+        self.statistics.evidence.reset(keep)
         if not self.canaries.open:
             rows = self._build_context().rows
             reported_until = max((alert.covers_until for alert in self.canaries.closed), default=0.0)
             later = rows["at"][(rows["bad"] > 0) & (rows["at"] > reported_until)]
             self.episode_at = float(later.min()) if len(later) else None  # earlier failures are already reported
-            self.failed_at = self.intake.last_bad_at
+            self.failed_at = self.statistics.last_bad_at
             self.canaries.forget_candidates()

@@ -57,17 +57,17 @@ class EvaluatorState:
 
     def __init__(self, config: CfaConfig) -> None:
         self.config = config
-        self.intake = CanaryStatistics(config)
+        self.statistics = CanaryStatistics(config)
         self.observers = ObserverTrust()
         self.servers = ServersView()
         self.joins = RequestOutcomes()
         self.versions = VersionHistory()
-        self.canaries = CanaryDetector(self._gates_for)
+        self.canaries = CanaryDetector(self._page_thresholds_for)
         self._zones: dict[str, str] = {}
         self._services: dict[str, str | None] = {}
         """The service that each check or address belongs to; None if it belongs to several or to none."""
-        self._paths_known = 0
-        counter_settings = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
+        self._indexed_path_count = 0
+        counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._widen_scope, self._counter_causes)
         self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
@@ -91,7 +91,7 @@ class EvaluatorState:
         self.is_blind = False
         self.looked_at_sequence = 0
 
-    def _gates_for(self, scope: Mapping[str, str]) -> PageThresholds:
+    def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
         return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
 
@@ -105,7 +105,7 @@ class EvaluatorState:
         For example, a router's scope gains the router's zone, so that a silence for that zone covers it. The mapping is
         learned from the paths (host, endpoint, router, storage node) that probes have taken.
         """
-        for path in self.intake.cube.paths[self._paths_known :]:
+        for path in self.statistics.cube.paths[self._indexed_path_count :]:
             for name, zone in (
                 (path.host, path.observer_zone),
                 (path.router, path.router_zone),
@@ -117,7 +117,7 @@ class EvaluatorState:
             for name in filter(None, (path.endpoint, path.router)):
                 if self._services.setdefault(name, service) != service:
                     self._services[name] = None
-        self._paths_known = len(self.intake.cube.paths)
+        self._indexed_path_count = len(self.statistics.cube.paths)
         zones = {name: state.zone for name, state in self.servers.targets.items()} | self._zones
         return expand_scope(
             scope, self.config.region, zones, {name: owner for name, owner in self._services.items() if owner}

@@ -64,7 +64,7 @@ class ActionQueue:
             )
         return self._evaluator.check_action(action, at)
 
-    def apply(self, action: OperatorAction, *, after: int, at: float) -> tuple[RecordedAction, list[IncidentEvent]]:
+    def perform(self, action: OperatorAction, *, after: int, at: float) -> tuple[RecordedAction, list[IncidentEvent]]:
         """Apply a new action at feed cursor ``after``. The caller must commit it through :meth:`pop_uncommitted`."""
         recorded = RecordedAction(number=self._evaluator.triage.applied + 1, after=after, at=at, action=action)
         self._uncommitted.append(recorded)

@@ -43,7 +43,7 @@ SCALARS = (
 def _components(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
-        **{name: getattr(evaluator.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
+        **{name: getattr(evaluator.statistics, name) for name in ("windows", "matrix", "evidence", "attempts")},
         **{name: getattr(evaluator, name) for name in ("servers", "joins", "others", "versions")},
         "durability": evaluator.stalled_archive,
         "refused": evaluator.refused_canaries,
@@ -55,7 +55,7 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
 
 def dump(evaluator: EvaluatorState) -> bytes:
     """Serialise all state that can affect a later decision."""
-    statistics, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
+    statistics, canaries, observers = evaluator.statistics, evaluator.canaries, evaluator.observers
     return msgspec.msgpack.encode(
         {
             "version": VERSION,
@@ -97,8 +97,8 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     _load_state(evaluator, shift_timestamps(state, seconds) | ring_buffers)
     for detector in evaluator.counter_detectors:
         detector.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
-    evaluator.intake.windows.set_back(seconds)
-    evaluator.intake.matrix.set_back(seconds)
+    evaluator.statistics.windows.set_back(seconds)
+    evaluator.statistics.matrix.set_back(seconds)
     evaluator.versions.set_back(seconds)
 
 
@@ -156,7 +156,7 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
-    statistics, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
+    statistics, canaries, observers = evaluator.statistics, evaluator.canaries, evaluator.observers
     for name in SCALARS:
         setattr(evaluator, name, state["scalars"][name])
     statistics.cube.load(state["cube"]["nodes"], state["cube"]["paths"])

@@ -37,7 +37,7 @@ class MergedFeed:
         self._feeds = dict(feeds)
         self._journaled_runs = tuple(journaled_runs)
         self._monotonic = monotonic
-        self._merge = self._merge_from(0, 0.0)
+        self._merger = self._create_merger(0, 0.0)
         self._tasks: list[asyncio.Task[None]] = []
         self._feed_changed = asyncio.Event()
         self._buffer_drained = asyncio.Event()
@@ -45,18 +45,18 @@ class MergedFeed:
         self._clock = clock
         self._states = {name: FeedState(name, ok=False, since=None, error="not asked yet") for name in feeds}
 
-    def _merge_from(self, index: int, received_at: float) -> FeedMerger:
+    def _create_merger(self, index: int, received_at: float) -> FeedMerger:
         return FeedMerger(
             tuple(self._feeds), self._journaled_runs, index=index, received_at=received_at, at=self._monotonic()
         )
 
     def resume(self, index: int, received_at: float) -> None:
         """Continue after the entry ``index``, replaying the journaled order."""
-        self._merge = self._merge_from(index, received_at)
+        self._merger = self._create_merger(index, received_at)
 
     def drain_journal(self) -> tuple[int | None, tuple[FeedRun, ...]]:
         """Return the changes for the next commit: the index after which to delete stored runs, and the new runs."""
-        return self._merge.drain_journal()
+        return self._merger.drain_journal()
 
     def states(self) -> list[FeedState]:
         """Return the health of each collector's feed."""
@@ -76,22 +76,22 @@ class MergedFeed:
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
         """Return the next merged entries; raise :class:`FeedUnavailable` if no collector responds."""
-        if after != self._merge.index:
-            raise FeedUnavailable(f"entry {after} was asked for, the merged feed is at {self._merge.index}")
+        if after != self._merger.index:
+            raise FeedUnavailable(f"entry {after} was asked for, the merged feed is at {self._merger.index}")
         if not self._tasks:
             self._tasks = [asyncio.create_task(self._poll_feed(name, feed)) for name, feed in self._feeds.items()]
         deadline = self._monotonic() + wait_seconds
         while True:
             self._feed_changed.clear()
             now = self._monotonic()
-            if entries := self._merge.next_entries(limit, now):
+            if entries := self._merger.next_entries(limit, now):
                 self._buffer_drained.set()
                 return entries
-            if self._merge.all_down:
+            if self._merger.all_down:
                 raise FeedUnavailable(self._last_error)
             if now >= deadline:
                 return []
-            await self._wait(min(deadline, self._merge.ready_at() or deadline) - now)
+            await self._wait(min(deadline, self._merger.ready_at() or deadline) - now)
 
     async def _wait(self, seconds: float) -> None:
         with contextlib.suppress(TimeoutError):
@@ -102,14 +102,14 @@ class MergedFeed:
         """Poll one feed until cancelled, backing off after errors."""
         failures = 0
         while True:
-            while self._merge.buffered_count(name) >= MAX_BUFFERED_ENTRIES:
+            while self._merger.buffered_count(name) >= MAX_BUFFERED_ENTRIES:
                 self._buffer_drained.clear()
                 await self._buffer_drained.wait()
             try:
-                entries = await feed.read(self._merge.read_cursor(name), limit=READ_ENTRIES, wait_seconds=POLL_SECONDS)
+                entries = await feed.read(self._merger.read_cursor(name), limit=READ_ENTRIES, wait_seconds=POLL_SECONDS)
             except FeedGap as gap:
-                logger.warning("%s goes on at entry %d, not after %d", name, gap.oldest, self._merge.read_cursor(name))
-                self._merge.skip_to(name, gap.oldest)
+                logger.warning("%s goes on at entry %d, not after %d", name, gap.oldest, self._merger.read_cursor(name))
+                self._merger.skip_to(name, gap.oldest)
                 await asyncio.sleep(0.1)
             except FeedUnavailable as error:
                 if not failures:
@@ -117,7 +117,7 @@ class MergedFeed:
                 failures += 1
                 self._update_state(name, str(error))
                 self._last_error = f"{without_secrets(name)}: {error}"
-                self._merge.mark_down(name)
+                self._merger.mark_down(name)
                 self._feed_changed.set()
                 await asyncio.sleep(BACKOFF_SECONDS[min(failures, len(BACKOFF_SECONDS)) - 1])
             else:
@@ -125,5 +125,5 @@ class MergedFeed:
                     logger.info("%s feeds us again", name)
                 failures = 0
                 self._update_state(name, None)
-                self._merge.add_entries(name, entries, self._monotonic())
+                self._merger.add_entries(name, entries, self._monotonic())
                 self._feed_changed.set()

@@ -68,7 +68,7 @@ class FeedMerger:
         self._runs_to_replay = deque(run for run in journaled_runs if run.index > index)
         self._replay_deadline = at + REPLAY_TIMEOUT_SECONDS
         self._runs: list[FeedRun] = []
-        self._abandoned: int | None = None
+        self._replay_abandoned_after: int | None = None
         for run in journaled_runs:
             if run.index <= index and run.feed in self._sources:
                 self._sources[run.feed].position = run.cursor
@@ -138,8 +138,8 @@ class FeedMerger:
 
         These are the index after which the stored runs are invalid (None if all are valid), and the new runs.
         """
-        changes = self._abandoned, tuple(self._runs)
-        self._abandoned = None
+        changes = self._replay_abandoned_after, tuple(self._runs)
+        self._replay_abandoned_after = None
         self._runs.clear()
         return changes
 
@@ -178,4 +178,4 @@ class FeedMerger:
 
     def _abandon_replay(self) -> None:
         self._runs_to_replay.clear()
-        self._abandoned = self.index
+        self._replay_abandoned_after = self.index

@@ -20,7 +20,7 @@ class OpenIncidents:
         self.open: dict[str, Incident] = {}
         self.closed: list[Incident] = []
 
-    def apply(self, detection: Detection) -> list[IncidentEvent]:
+    def record(self, detection: Detection) -> list[IncidentEvent]:
         """Apply a detection and return the resulting events; there are none if it changes nothing."""
         old = self.open.get(detection.key)
         _, events = apply_detection(old, AlarmState.OK if old is None else AlarmState.ALARM, detection)

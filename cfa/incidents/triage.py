@@ -92,7 +92,7 @@ class Triage:
     def __init__(
         self, expand_scope: ScopeExpander, explaining_incidents: ExplainingIncidents = lambda _, __: ()
     ) -> None:
-        self._expand_scope, self._explained = expand_scope, explaining_incidents
+        self._expand_scope, self._explaining_incidents = expand_scope, explaining_incidents
         self.applied = 0
         """The sequence number of the last action applied."""
         self.mutes: dict[str, Mute] = {}
@@ -202,7 +202,7 @@ class Triage:
         These are the active mutes that cover it and, if it has not paged yet, the other incidents that explain it.
         """
         incident = triaged.incident
-        others = () if triaged.told else self._explained(incident, at)
+        others = () if triaged.told else self._explaining_incidents(incident, at)
         mutes = self.active_mutes(at)
         full_scope = self._expand_scope(incident.scope) if mutes else {}
         return tuple(sorted([*others, *(mute.id for mute in mutes if mute.applies_to(incident, full_scope))]))

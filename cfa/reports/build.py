@@ -90,14 +90,14 @@ def build_report(
 def assemble_report(
     terms: ReportTerms,
     aggregator: IntervalAggregator,
-    sums: ReportBins,
+    bins: ReportBins,
     incidents: Sequence[ReportedIncident] | None,
     *,
     now: float,
 ) -> Report:
     """Assemble the report from counts that have already been aggregated."""
     aggregator.select_worst_names(MAX_DETAILED_NAMES)
-    period = sums.period
+    period = bins.period
     until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
     lines = tuple(interval_lines(aggregator))
     return Report(
@@ -125,8 +125,8 @@ def assemble_report(
         latency=tuple(latency_lines(aggregator.latency, terms.slow)),
         left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
-        summaries=tuple(build_summaries(aggregator, sums, terms.objective_of)),
-        totals=total_lines(sums, terms.objective_of, terms.services),
+        summaries=tuple(build_summaries(aggregator, bins, terms.objective_of)),
+        totals=total_lines(bins, terms.objective_of, terms.services),
     )
 
 

@@ -39,14 +39,14 @@ def merge_runs(
     return tuple(merged)
 
 
-def strip(all_runs: Sequence[IntervalRun], period: Period, figures: Sequence[str] = ()) -> str:
+def strip(all_runs: Sequence[IntervalRun], period: Period, day_labels: Sequence[str] = ()) -> str:
     """Return the period's SVG, with one of ``day_labels`` at the end of each day's row. The future stays blank."""
     days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
     elements = [_svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
     for number, day in enumerate(days):
         y = _TOP + number * _ROW
         elements += [_svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
-        elements += [_svg_text(width, y + 12, figure, "end") for figure in figures[number : number + 1]]
+        elements += [_svg_text(width, y + 12, figure, "end") for figure in day_labels[number : number + 1]]
     return (
         f'<svg class="strip" viewBox="0 0 {width} {_TOP + len(days) * _ROW}" role="img" font-family="sans-serif"'
         f' aria-label="Availability by five-minute interval">{"".join(elements)}</svg>'

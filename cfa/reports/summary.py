@@ -105,12 +105,12 @@ def worst_first(line: AvailabilityFigure | TotalLine) -> tuple[int, float, str]:
     return rank, -line.bad / max(line.n, 1) / max(1 - line.objective, 1e-12), line.scope
 
 
-def total_lines(sums: ReportBins, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
+def total_lines(bins: ReportBins, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
     """Return a line for each name and source, worst first. Each of ``services`` gets one even without requests."""
-    unseen = set(services) - {key[2] for key in sums.period_totals.sums if key[1] == "service"}
+    unseen = set(services) - {key[2] for key in bins.period_totals.sums if key[1] == "service"}
     lines = []
-    for key in (*sorted(sums.period_totals.sums), *(("canary", "service", name, "attempt") for name in unseen)):
-        good, bad = sums.period_totals.good_and_bad(key, sums.period.start, sums.until)
+    for key in (*sorted(bins.period_totals.sums), *(("canary", "service", name, "attempt") for name in unseen)):
+        good, bad = bins.period_totals.good_and_bad(key, bins.period.start, bins.until)
         objective = objective_of(key[1], key[2])
         lines.append(
             TotalLine(
@@ -129,15 +129,15 @@ def total_lines(sums: ReportBins, objective_of: ObjectiveOf, services: Iterable[
 
 
 def build_summaries(
-    aggregator: IntervalAggregator, sums: ReportBins, objective_of: ObjectiveOf
+    aggregator: IntervalAggregator, bins: ReportBins, objective_of: ObjectiveOf
 ) -> Iterator[ScopeSummary]:
     """Yield the summary of the region and of each service that has a page, each from its preferred source."""
     keys = [key for key in aggregator.scopes if key[1] in ("service", "region")]
     keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
-        weeks = {week.name: sums.trend.good_and_bad(key, week.start, min(week.end, sums.until)) for week in sums.weeks}
-        month, allowed = sums.trend.good_and_bad(key, sums.since, sums.until), 1 - objective_of(kind, scope)
-        hours = sums.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
+        weeks = {week.name: bins.trend.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
+        month, allowed = bins.trend.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
+        hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = {start: (interval.good, interval.bad) for start, interval in aggregator.scopes[key].items()}
         yield ScopeSummary(
@@ -148,7 +148,7 @@ def build_summaries(
             budget_left=budget_remaining(*month, allowed) if allowed else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
             runs=merge_runs(counts, aggregator.starts, aggregator.excluded_starts_of(key)),
-            slowest_hour=sums.hours.edges[slowest] if hours.any() else None,
+            slowest_hour=bins.hours.edges[slowest] if hours.any() else None,
             slowest_p99_ms=_p99_ms(hours[slowest]),
             p99_ms=_p99_ms(hours.sum(axis=0)),
         )

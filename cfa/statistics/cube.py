@@ -141,7 +141,7 @@ class Cube:
         self.nodes: list[Node] = []
         self.paths: list[AttemptPath] = []
         self._node_index: dict[Node, int] = {}
-        self._place_index: dict[AttemptPath, int] = {}
+        self._path_indices: dict[AttemptPath, int] = {}
         self.membership: NDArray[np.int32] = np.full((256, self._width), NO_NODE, np.int32)
         self.observer_indices: dict[tuple[str, str], int] = {}
         """The index of each canary host, keyed by its name and zone."""
@@ -153,7 +153,7 @@ class Cube:
 
     def path_index(self, path: AttemptPath) -> int:
         """Return the index of a path, registering it if it is new."""
-        index = self._place_index.get(path)
+        index = self._path_indices.get(path)
         return self._register_path(path) if index is None else index
 
     def node_index(self, node: Node) -> int:
@@ -170,7 +170,7 @@ class Cube:
         return index
 
     def _register_path(self, path: AttemptPath) -> int:
-        index = self._place_index[path] = len(self.paths)
+        index = self._path_indices[path] = len(self.paths)
         self.paths.append(path)
         if index >= len(self.side):
             self._grow()
@@ -192,13 +192,13 @@ class Cube:
         self.fresh = np.concatenate([self.fresh, np.zeros(extra, np.bool_)])
         self.multi_partition = np.concatenate([self.multi_partition, np.zeros(extra, np.bool_)])
 
-    def node_mask(self, node: int, places: NDArray[np.int32]) -> NDArray[np.bool_]:
+    def node_mask(self, node: int, path_indices: NDArray[np.int32]) -> NDArray[np.bool_]:
         """Return a boolean mask of the given paths that belong to the scope ``node``."""
-        repeated = len(places) > len(self.paths)  # then it is cheaper to check each known path once
-        members = self.membership[: len(self.paths)] if repeated else self.membership.take(places, axis=0)
+        repeated = len(path_indices) > len(self.paths)  # then it is cheaper to check each known path once
+        members = self.membership[: len(self.paths)] if repeated else self.membership.take(path_indices, axis=0)
         mask = np.zeros(len(members), np.bool_)
         mask[np.flatnonzero(members == node) // self._width] = True  # any(axis=1) is slow on short rows
-        return mask.take(places) if repeated else mask
+        return mask.take(path_indices) if repeated else mask
 
     def state(self) -> dict[str, object]:
         """Return the scopes and paths in index order, to store in a snapshot."""

@@ -120,10 +120,12 @@ class SequentialTest:
     def _compute_likelihood_ratios(self) -> None:
         """Precompute the factors by which a failure or a success multiplies the scores, inside and outside a burst."""
         p0 = self._p0[:, None]
-        self._first = self._pk / p0 if self.size else self._pk
-        self._again = np.maximum(self._pk, self.c) / self.c
-        self._good = (1 - self._pk) / (1 - p0)
-        self._good_after = np.where(self._pk >= self.c, (1 - self._pk) / (1 - self.c), self._good)
+        self._failure_factor = self._pk / p0 if self.size else self._pk
+        self._burst_failure_factor = np.maximum(self._pk, self.c) / self.c
+        self._success_factor = (1 - self._pk) / (1 - p0)
+        self._success_after_failure_factor = np.where(
+            self._pk >= self.c, (1 - self._pk) / (1 - self.c), self._success_factor
+        )
 
     def host_index(self, name: str) -> int:
         """Return the index of a host, registering it if it is new."""
@@ -151,9 +153,9 @@ class SequentialTest:
         ``again`` means that the series' previous attempt failed too. ``at`` is a single time or one per scope.
         """
         rows, failed = 2 * nodes + side, _by_row(self._failed)
-        flags, burst_factor = failed.take(rows, axis=0), self._again.take(nodes, axis=0)
+        flags, burst_factor = failed.take(rows, axis=0), self._burst_failure_factor.take(nodes, axis=0)
         in_burst = np.asarray((flags.any(axis=1) if self.shared else flags[:, host]) | again)[:, None]
-        factor = np.where(in_burst, burst_factor, self._first.take(nodes, axis=0))
+        factor = np.where(in_burst, burst_factor, self._failure_factor.take(nodes, axis=0))
         r = np.minimum((1 + _by_row(self._r).take(rows, axis=0)) * factor, CEILING)
         rise = np.log(factor)
         if count > 1:
@@ -178,10 +180,10 @@ class SequentialTest:
             return
         nodes, states, failed = rows // 2, _by_row(self._r), _by_row(self._failed)[:, host]
         n, after_failure = flat.take(rows).astype(np.float64)[:, None], failed.take(rows)[:, None]
-        good, before = self._good.take(nodes, axis=0), states.take(rows, axis=0)
+        good, before = self._success_factor.take(nodes, axis=0), states.take(rows, axis=0)
         if after_failure.any():
             r, left = (
-                np.where(after_failure, (1 + before) * self._good_after.take(nodes, axis=0), before),
+                np.where(after_failure, (1 + before) * self._success_after_failure_factor.take(nodes, axis=0), before),
                 n - after_failure,
             )
             states[rows], failed[rows] = np.where(left > 0, _repeat_update(r, good, left), r), False

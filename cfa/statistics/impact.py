@@ -160,13 +160,13 @@ class SeverityInputs:
     run: FailureRun | None
     span: float
     burned: float
-    foreseen: float = 0.0
+    projected_burn: float = 0.0
     allowed: float = 0.0
     """The allowed failure ratio (p0) of the strictest affected objective; a looser one lets a page wait longer."""
     burn_rule: Severity | None = None
     wrong: int = 0
     wrong_hosts: int = 0
-    by_nodes: bool = False
+    by_storage_nodes: bool = False
     """True if a router attributed every failure to a storage node, in which case a fail-over may fix it."""
 
 
@@ -191,7 +191,7 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     run = inputs.run
     # Two crashed storage nodes in one zone look like a zone failure. Their replication groups will still elect new
     # leaders, so wait as long as for a storage node.
-    gates, duration_kind = inputs.gates, KINDS["node"] if inputs.kind == "zone" and inputs.by_nodes else kind
+    gates, duration_kind = inputs.gates, KINDS["node"] if inputs.kind == "zone" and inputs.by_storage_nodes else kind
     sustained = gates.sustained(duration_kind, inputs.allowed)
     sustained_failure = run is not None and not run.ended and run.fails_at_least(gates.share) and run.span >= sustained
     burned = inputs.burned >= gates.budget_share and inputs.span >= sustained
@@ -202,7 +202,7 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
         return SeverityDecision(severity="page", reason="evidence_and_sustained_failure")
     if kind.pages and burned:
         return SeverityDecision(severity="page", reason="evidence_and_budget_burned")
-    if kind.pages and inputs.foreseen >= gates.budget_share:
+    if kind.pages and inputs.projected_burn >= gates.budget_share:
         return SeverityDecision(severity="page", reason="evidence_and_budget_at_risk")
     return SeverityDecision(
         severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble"

@@ -36,7 +36,7 @@ Counts = NDArray[np.int64]
 class AttemptGroup(msgspec.Struct, frozen=True):
     """The attempts of one reading that share a path; ``wrong`` counts wrong answers, ``confirm`` marks extra probes."""
 
-    place: int
+    path_index: int
     at: float
     good: int
     bad: int
@@ -57,7 +57,7 @@ class CanaryStatistics:
         self.evidence = SequentialTest(shared=config.shared_bursts)
         self.attempts = RecentAttempts()
         self.allowed_by_node: list[float] = []
-        self._reserved = 0
+        self._reserved_paths = 0
         """The number of the cube's paths that :meth:`reserve` has already processed."""
         self.last_bad_at: float | None = None
 
@@ -130,16 +130,16 @@ class CanaryStatistics:
         A scope gets the loosest objective of anything in it. Otherwise a service that meets its own loose objective
         could make its zone or region miss a stricter one.
         """
-        if self._reserved == len(self.cube.paths):
+        if self._reserved_paths == len(self.cube.paths):
             return
         allowed = self.allowed_by_node
         allowed += [self.objective.strictest] * (len(self.cube.nodes) - len(allowed))
-        for path_index in range(self._reserved, len(self.cube.paths)):
+        for path_index in range(self._reserved_paths, len(self.cube.paths)):
             path_allowed = self.objective.allowed(self.cube.paths[path_index].table)
             for node in self.cube.membership[path_index].tolist():
                 if node != NO_NODE:
                     allowed[node] = max(allowed[node], path_allowed)
-        self._reserved = len(self.cube.paths)
+        self._reserved_paths = len(self.cube.paths)
         self.windows.reserve(len(self.cube.nodes))
         self.evidence.update_allowed(allowed)
         self.evidence.reserve(allowed)
@@ -148,7 +148,7 @@ class CanaryStatistics:
         sequence = self.attempts.add(
             at=group.at,
             received=now,
-            place=group.place,
+            place=group.path_index,
             good=group.good,
             bad=group.bad,
             excluded=group.excluded,
@@ -162,7 +162,7 @@ class CanaryStatistics:
                     sequence=sequence,
                     at=failure.at,
                     received=now,
-                    place=group.place,
+                    place=group.path_index,
                     host=entry.host,
                     reason=failure.reason,
                     phase=None if failure.phase is None else str(failure.phase),
@@ -179,7 +179,7 @@ class CanaryStatistics:
     def _counts_by_node(self, groups: list[AttemptGroup]) -> Counts:
         """Sum the groups into an array indexed by scope, side (read, write) and kind (good, bad, excluded)."""
         counts = np.zeros((len(self.cube.nodes) + 1, 2, KINDS), np.int64)
-        path_indices, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in groups], strict=True)
+        path_indices, *kinds = zip(*[(p.path_index, p.good, p.bad, p.excluded) for p in groups], strict=True)
         members = self.cube.membership.take(path_indices, axis=0)
         flat_indices = (2 * members + self.cube.side.take(path_indices)[:, None]).ravel()
         for kind, values in enumerate(kinds):
@@ -207,17 +207,17 @@ class CanaryStatistics:
         updates = self._count_successes([p for p in groups if p.good], host_index, at, dated=True)
         self.evidence.record_updates(updates, at)
 
-    def _series_key(self, place: int) -> tuple[str, ...]:
+    def _series_key(self, path_index: int) -> tuple[str, ...]:
         """Return the series (host and probe) of a path; bursts of failures are tracked per series."""
-        path = self.cube.paths[place]
+        path = self.cube.paths[path_index]
         return (path.host, path.endpoint or "", path.connection, path.operation, path.table)
 
     def _count_failure(self, group: AttemptGroup, host_index: int, at: float) -> None:
-        members = self.cube.membership[group.place]
-        again = self.evidence.mark_failing(self._series_key(group.place), group.at)
+        members = self.cube.membership[group.path_index]
+        again = self.evidence.mark_failing(self._series_key(group.path_index), group.at)
         nodes = members[members != NO_NODE]
         self.evidence.add_failures(
-            nodes, int(self.cube.side[group.place]), host_index, group.bad, min(at, group.at), again=again
+            nodes, int(self.cube.side[group.path_index]), host_index, group.bad, min(at, group.at), again=again
         )
 
     def _count_successes(self, groups: list[AttemptGroup], host_index: int, at: float, *, dated: bool = False) -> int:
@@ -228,7 +228,7 @@ class CanaryStatistics:
         if not groups:
             return 0
         for group in groups if self.evidence.failing else ():
-            self.evidence.mark_succeeded(self._series_key(group.place), group.at)
+            self.evidence.mark_succeeded(self._series_key(group.path_index), group.at)
         counts = self._counts_by_node(groups)[:, :, GOOD]
         self.evidence.add_successes(
             counts, host_index, at, requested_at=max(int(p.at) for p in groups) if dated else None
@@ -246,7 +246,7 @@ class CanaryStatistics:
             ]
             self.windows.add(second, -self._counts_by_node(counts))
             for group in counts:
-                path = self.cube.paths[group.place]
+                path = self.cube.paths[group.path_index]
                 cell = self._matrix_cell(path.observer_zone, path.endpoint, path.operation, Connection(path.connection))
                 self.matrix.add(cell, second, (-group.good, -group.bad, -group.excluded, 0))
 

@@ -59,7 +59,7 @@ class RollingWindows:
 
     def __init__(self) -> None:
         self.capacity = 64
-        self._now: list[int | None] = [None] * len(RESOLUTIONS)
+        self._current_buckets: list[int | None] = [None] * len(RESOLUTIONS)
         self._rings: list[NDArray[np.int32]] = [
             np.zeros((r.slots, self.capacity, 2, KINDS), np.int32) for r in RESOLUTIONS
         ]
@@ -78,20 +78,20 @@ class RollingWindows:
         """Advance the windows to ``at`` and expire old buckets; an earlier time is ignored."""
         for i, resolution in enumerate(RESOLUTIONS):
             bucket = int(at // resolution.seconds)
-            now = self._now[i]
+            now = self._current_buckets[i]
             if now is None:
-                self._now[i] = bucket
+                self._current_buckets[i] = bucket
                 continue
             for new in range(now + 1, min(bucket, now + resolution.slots) + 1):
                 self._start_bucket(i, resolution, new)
-            self._now[i] = max(now, bucket)
+            self._current_buckets[i] = max(now, bucket)
 
     def set_back(self, seconds: int) -> None:
         """Shift all counts ``seconds`` earlier, rounded up to whole buckets, after the clock was set back."""
         for i, resolution in enumerate(RESOLUTIONS):
-            now, buckets = self._now[i], -(-seconds // resolution.seconds)
+            now, buckets = self._current_buckets[i], -(-seconds // resolution.seconds)
             if now is not None:
-                self._now[i] = now - buckets
+                self._current_buckets[i] = now - buckets
                 self._rings[i] = np.roll(self._rings[i], -buckets, axis=0)
 
     def _start_bucket(self, i: int, resolution: RingResolution, bucket: int) -> None:
@@ -106,7 +106,7 @@ class RollingWindows:
         """Add ``counts[node, side, kind]`` at time ``at``; negative counts subtract; a future time counts as now."""
         size = counts.shape[0]
         for i, resolution in enumerate(RESOLUTIONS):
-            now = self._now[i]
+            now = self._current_buckets[i]
             if now is None:
                 continue
             bucket = min(int(at // resolution.seconds), now)
@@ -126,7 +126,7 @@ class RollingWindows:
         nodes = np.flatnonzero(counts.any(axis=(1, 2)))
         counts = counts[nodes]
         for i, resolution in enumerate(RESOLUTIONS):
-            now = self._now[i]
+            now = self._current_buckets[i]
             if now is None:
                 continue
             first, last = start // resolution.seconds, (start + INTERVAL_SECONDS - 1) // resolution.seconds
@@ -170,7 +170,7 @@ class RollingWindows:
         """
         width, slots, since = RESOLUTIONS[0].seconds, RESOLUTIONS[0].slots, at
         timely_buckets = set(np.unique(timely // width).tolist())
-        for bucket in range(int(at // width) - 1, (self._now[0] or 0) - slots, -1):
+        for bucket in range(int(at // width) - 1, (self._current_buckets[0] or 0) - slots, -1):
             counts = self._rings[0][bucket % slots, node].sum(axis=0)
             if bucket in timely_buckets or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
                 break
@@ -180,7 +180,7 @@ class RollingWindows:
 
     def _sum_newest(self, i: int, slots: int, nodes: list[int] | slice = ALL) -> Counts:
         """Sum the newest ``slots`` buckets of ring ``i``, including the current one."""
-        now, count = self._now[i], min(RESOLUTIONS[i].slots, slots)
+        now, count = self._current_buckets[i], min(RESOLUTIONS[i].slots, slots)
         if now is None:
             return np.zeros_like(self.sums[0][nodes])
         rows = [(now - back) % RESOLUTIONS[i].slots for back in range(count)]
@@ -199,11 +199,15 @@ class RollingWindows:
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return {"now": list(self._now), "rings": [pack(ring) for ring in self._rings], "sums": pack(self.sums)}
+        return {
+            "now": list(self._current_buckets),
+            "rings": [pack(ring) for ring in self._rings],
+            "sums": pack(self.sums),
+        }
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
-        self._now = state["now"]
+        self._current_buckets = state["now"]
         self._rings = [unpack(ring) for ring in state["rings"]]
         self.sums = unpack(state["sums"])
         self.capacity = self.sums.shape[1]

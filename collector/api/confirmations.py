@@ -28,7 +28,7 @@ class ConfirmationApi(Collector):
 
     def __init__(self, per_minute: int, registry: CollectorRegistry, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
-        self._board = ConfirmationBoard(per_minute, int(clock() * 1000))
+        self._request_board = ConfirmationBoard(per_minute, int(clock() * 1000))
         self._new_requests = asyncio.Event()
         self._listeners: list[Listener] = []
         registry.register(self)
@@ -40,7 +40,7 @@ class ConfirmationApi(Collector):
             "Failures eligible for confirmation from other zones, by result.",
             labels=("result",),
         )
-        for result, count in self._board.counts.items():
+        for result, count in self._request_board.counts.items():
             family.add_metric((result,), count)
         yield family
 
@@ -54,14 +54,14 @@ class ConfirmationApi(Collector):
         This uses the current time rather than ``received_at``, which may be held ahead of the clock.
         """
         requests: tuple[ConfirmationRequest, ...] = (
-            self._board.create_requests(submission, self._clock()) if isinstance(submission, Batch) else ()
+            self._request_board.create_requests(submission, self._clock()) if isinstance(submission, Batch) else ()
         )
         if not requests:
             return
         event, self._new_requests = self._new_requests, asyncio.Event()
         event.set()
         for listener in self._listeners:
-            listener(ConfirmationRequests(self._board.last, requests))
+            listener(ConfirmationRequests(self._request_board.last, requests))
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register ``GET /v1/asks``."""
@@ -69,14 +69,16 @@ class ConfirmationApi(Collector):
 
     async def _get(self, request: web.Request) -> web.Response:
         after, wait = _parse_number(request, "after"), min(_parse_number(request, "wait") or 0, WAIT_SECONDS_MAX)
-        pending = self._board.list_after(self._board.last if after is None else int(after), self._clock())
+        pending = self._request_board.list_after(
+            self._request_board.last if after is None else int(after), self._clock()
+        )
         if after is not None and not pending.asks and wait:
             try:
                 async with asyncio.timeout(wait):
                     await self._new_requests.wait()
             except TimeoutError:
                 pass
-            pending = self._board.list_after(int(after), self._clock())
+            pending = self._request_board.list_after(int(after), self._clock())
         return json_response(pending)
 
 

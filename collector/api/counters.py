@@ -65,10 +65,12 @@ class CountersApi:
         self._totals_thread = ThreadPoolExecutor(1, thread_name_prefix="counters-totals")
         self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
-    def add_routes(self, router: web.UrlDispatcher, *, may: Callable[[web.Request], bool]) -> None:
+    def add_routes(self, router: web.UrlDispatcher, *, may_write: Callable[[web.Request], bool]) -> None:
         """Register the routes; ``may_write`` returns whether a request has the write token."""
         router.add_post(
-            "/v1/counters", self._handle_rejections(self._post), expect_handler=make_expect_handler(MAX_BODY_BYTES, may)
+            "/v1/counters",
+            self._handle_rejections(self._post),
+            expect_handler=make_expect_handler(MAX_BODY_BYTES, may_write),
         )
         router.add_get("/v1/counters/feed", self._get_feed)
         router.add_get("/v1/counters/series", self._get_series)

@@ -44,7 +44,7 @@ async def listening(config: CollectorConfig, application: web.Application, metri
         decompress=False,
         cancel_on_hangup=True,  # a reader that has hung up stops waiting
         on_dropped=lambda reason: metrics.connections_refused.labels(reason).inc(),
-        on_answer=lambda request, status: metrics.answers.labels(_get_route_pattern(request), str(status)).inc(),
+        on_response=lambda request, status: metrics.answers.labels(_get_route_pattern(request), str(status)).inc(),
     )
     async with listener.listening(application, config.host, config.port, options):
         logger.info("collector listens on %s:%d, ledger %s", config.host, config.port, config.data_dir)

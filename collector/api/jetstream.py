@@ -68,7 +68,7 @@ class JetStreamIntake:
         self._metrics = metrics
         self._late_seconds = late_seconds
         self._clock = clock
-        self._name = f"ledger-{load_consumer_id(data_dir)}"
+        self._consumer_name = f"ledger-{load_consumer_id(data_dir)}"
         self._last_warning = ""
         self._confirmations: asyncio.Queue[ConfirmationRequests] = asyncio.Queue(CONFIRMATIONS_QUEUED_MAX)
 
@@ -161,7 +161,7 @@ class JetStreamIntake:
 
         subscription = await stream.pull_subscribe(
             f"fivenines.batches.{shard}",
-            durable=f"{self._name}-{shard}",
+            durable=f"{self._consumer_name}-{shard}",
             stream=self._config.stream,
             config=ConsumerConfig(
                 deliver_policy=DeliverPolicy.ALL,

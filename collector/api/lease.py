@@ -65,7 +65,7 @@ class Leases:
     """
 
     def __init__(self, started_at: float) -> None:
-        self._settled_at = started_at + LEASE_SECONDS_MAX
+        self._startup_wait_ends_at = started_at + LEASE_SECONDS_MAX
         self._held: dict[tuple[str, Claim], _HeldLease] = {}
 
     def acquire(
@@ -83,8 +83,8 @@ class Leases:
             held.until = at + seconds
             return Grant(True, holder, held.epoch, seconds)
         last_epoch = 0 if held is None else held.epoch
-        if not epoch and at < self._settled_at and held is None:
-            return Grant(False, "", 0, self._settled_at - at)
+        if not epoch and at < self._startup_wait_ends_at and held is None:
+            return Grant(False, "", 0, self._startup_wait_ends_at - at)
         new_epoch = epoch if epoch and epoch >= last_epoch else max(last_epoch + 1, int(wall * 1000))
         if held is not None or self._has_capacity(claim, at):
             self._held[name, claim] = _HeldLease(holder, new_epoch, at + seconds)

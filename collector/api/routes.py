@@ -67,10 +67,10 @@ class CollectorApi:
         registry: CollectorRegistry,
         counters: CountersApi,
         customers: CustomerReceivers,
-        board: ConfirmationApi,
+        confirmations: ConfirmationApi,
         targets: Callable[[], list[TargetState]],
         access: AccessPolicy,
-        merged: Collector | None = None,
+        totals_collector: Collector | None = None,
         late_seconds: float = ingest.LATE_SECONDS,
         body_seconds: float = 10.0,
         clock: Callable[[], float] = time.time,
@@ -81,10 +81,10 @@ class CollectorApi:
         self._registry = registry
         self._counters = counters
         self._customers = customers
-        self._board = board
+        self._confirmations = confirmations
         self._targets = targets
         self._access = access
-        self._merged = merged
+        self._totals_collector = totals_collector
         self._late_seconds = late_seconds
         self._body_seconds = body_seconds
         self._clock = clock
@@ -103,9 +103,9 @@ class CollectorApi:
         application.router.add_get("/v1/health_spans", self._get_health_spans)
         application.router.add_get("/v1/failures", self._get_failures)
         application.router.add_get("/v1/targets", self._get_targets)
-        self._counters.add_routes(application.router, may=self._access.may_write)
+        self._counters.add_routes(application.router, may_write=self._access.may_write)
         self._customers.add_routes(application.router)
-        self._board.add_routes(application.router)
+        self._confirmations.add_routes(application.router)
         LedgerApi(self._reader, self._writer, clock=self._clock).add_routes(application.router)
         LeaseApi(may_write=self._access.may_write).add_routes(application.router)
         application.router.add_get("/ready", self._get_ready)
@@ -269,7 +269,9 @@ class CollectorApi:
         self._metrics.clock_held.set(max(0.0, status.received_at - now))
         if self._feed_polled_at is not None:
             self._metrics.feed_lag_seconds.set(max(0.0, now - self._feed_polled_at))
-        extra_collectors = () if self._merged is None or not self._access.may_read(request) else (self._merged,)
+        extra_collectors = (
+            () if self._totals_collector is None or not self._access.may_read(request) else (self._totals_collector,)
+        )
         return render_metrics(request, self._registry, *extra_collectors)
 
 

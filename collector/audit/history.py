@@ -139,10 +139,10 @@ class _FileChecker:
                     self._check_day_file(path, file, wanted, hours)
 
     def _check_day_file(
-        self, path: str, part: ManifestFile, wanted: Mapping[int, int], hours: Sequence[Manifest]
+        self, path: str, file: ManifestFile, wanted: Mapping[int, int], hours: Sequence[Manifest]
     ) -> None:
-        sums = self._check_file(part)
-        hourly_sums = [self._sums.get(piece.path) for hour in hours for piece in hour.files_of_kind(part.kind)]
+        sums = self._check_file(file)
+        hourly_sums = [self._sums.get(piece.path) for hour in hours for piece in hour.files_of_kind(file.kind)]
         if sums is None or None in hourly_sums:
             return
         wanted_sums = [
@@ -150,30 +150,30 @@ class _FileChecker:
             for piece in hourly_sums
         ]
         if _drop_row_counts(sums) != _drop_row_counts(_add_sums(wanted_sums)):
-            self._audit.add_finding("sums_differ", part.path, f"{path}: the day does not add up to its hours")
+            self._audit.add_finding("sums_differ", file.path, f"{path}: the day does not add up to its hours")
 
-    def _check_file(self, part: ManifestFile) -> Sums | None:
+    def _check_file(self, file: ManifestFile) -> Sums | None:
         """Return the file's sums, or record a finding and return None if it does not match its manifest."""
-        if part.path not in self._paths:
-            self._audit.add_finding("file_missing", part.path, "a manifest names it")
+        if file.path not in self._paths:
+            self._audit.add_finding("file_missing", file.path, "a manifest names it")
             return None
         self._audit.checked["files"] += 1
-        data = self._store.read(part.path)
-        if len(data) != part.bytes or hashlib.sha256(data).hexdigest() != part.sha256:
-            problem = f"its SHA-256 is not that of its manifest ({len(data)} bytes, {part.bytes} said)"
-            self._audit.add_finding("damaged_file", part.path, problem)
+        data = self._store.read(file.path)
+        if len(data) != file.bytes or hashlib.sha256(data).hexdigest() != file.sha256:
+            problem = f"its SHA-256 is not that of its manifest ({len(data)} bytes, {file.bytes} said)"
+            self._audit.add_finding("damaged_file", file.path, problem)
             return None
         try:
             table = pq.read_table(io.BytesIO(data))
         except (pa.ArrowException, OSError) as error:
-            self._audit.add_finding("damaged_file", part.path, f"not a Parquet file: {error}")
+            self._audit.add_finding("damaged_file", file.path, f"not a Parquet file: {error}")
             return None
         self._audit.checked["rows"] += table.num_rows
-        if table.num_rows != part.rows or arrow.sum_count_columns(table) != part.sums:
-            self._audit.add_finding("sums_differ", part.path, "rows or sums are not those of its manifest")
+        if table.num_rows != file.rows or arrow.sum_count_columns(table) != file.sums:
+            self._audit.add_finding("sums_differ", file.path, "rows or sums are not those of its manifest")
             return None
-        self._sums[part.path] = _sum_by_version(table)
-        return self._sums[part.path]
+        self._sums[file.path] = _sum_by_version(table)
+        return self._sums[file.path]
 
 
 def _drop_row_counts(sums: Sums) -> dict[tuple[int, int], list[int]]:

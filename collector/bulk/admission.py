@@ -58,7 +58,7 @@ class AcceptedFrame:
     """
 
     record: bytes
-    told: Told
+    feed_header: Told
     increments: tuple[Increments, ...]
     samples: int
 

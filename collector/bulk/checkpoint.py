@@ -73,7 +73,7 @@ class Snapshot:
     cursor: int
     received_at: float
     senders: list[TrackedSender]
-    tallies: dict[int, IntervalCounts]
+    open_intervals: dict[int, IntervalCounts]
 
     @property
     def names(self) -> str:
@@ -91,7 +91,7 @@ def take_snapshot(admission: Admission) -> Snapshot:
         cursor=admission.cursor,
         received_at=admission.received_at,
         senders=[TrackedSender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, s.ids.copy()) for s in senders],
-        tallies={start: counts.copy() for start, counts in admission.open_intervals.items()},
+        open_intervals={start: counts.copy() for start, counts in admission.open_intervals.items()},
     )
 
 
@@ -112,7 +112,7 @@ def encode_state_file(state: Snapshot, segment: int) -> list[bytes]:
     ]  # fmt: skip
     tallies = {
         start: {place: _encode_trimmed(column) for place, column in counts.columns.items()}
-        for start, counts in state.tallies.items()
+        for start, counts in state.open_intervals.items()
     }
     return _encode_with_checksum(
         StateFile(

@@ -31,7 +31,7 @@ Shape = tuple[str | None, ...]
 Ids = NDArray[np.uint32]
 Keys = NDArray[np.uint64]
 
-_KINDS = {"vantage": Vantage, "operation": OperationClass, "connection": Connection, "level": Level}
+_ENUM_BY_DIMENSION = {"vantage": Vantage, "operation": OperationClass, "connection": Connection, "level": Level}
 REQUIRED = frozenset({"vantage", "host", "zone", "operation", "level"})
 
 
@@ -140,7 +140,7 @@ def build_series(shape: Sequence[str | None], table: str) -> Series:
     """Build a :class:`Series` from a shape and a table name."""
     dimensions: dict[str, Any] = {}
     for name, value in zip(DIMENSIONS, shape, strict=True):
-        enum_type = _KINDS.get(name)
+        enum_type = _ENUM_BY_DIMENSION.get(name)
         dimensions[name] = value if value is None or enum_type is None else enum_type(value)
     return Series(table=table, **dimensions)
 
@@ -151,6 +151,6 @@ def find_invalid_dimension(shape: Shape) -> str | None:
         if value is None:
             if name in REQUIRED:
                 return name
-        elif name in _KINDS and value not in tuple(_KINDS[name]):
+        elif name in _ENUM_BY_DIMENSION and value not in tuple(_ENUM_BY_DIMENSION[name]):
             return name
     return None

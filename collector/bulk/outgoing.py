@@ -51,9 +51,9 @@ class Outgoing:
         self._counts = IntervalCounts()
         self._batches: deque[_PendingBatch] = deque()
         self._sequence = 0
-        self._registered = 0  # the collector knows all lower numbers, except those in the ranges below
-        self._unknown: deque[Range] = deque()
-        self._offered: Range | None = None
+        self._registered_count = 0  # the collector knows all lower numbers, except those in the ranges below
+        self._ranges_to_reregister: deque[Range] = deque()
+        self._range_in_flight: Range | None = None
         self.dropped = 0
         self.problem = ""
         """The reason why the collector did not accept the last frame; empty if it did."""
@@ -133,16 +133,19 @@ class Outgoing:
 
     def next(self) -> bytes | None:
         """Return the next frame to post: series to register first, then the oldest batch; None if there is none."""
-        self._offered = None
+        self._range_in_flight = None
         if not self._batches:
             return None
-        if self._unknown:
-            self._offered = self._unknown[0]
-        elif self._batches[0].highest >= self._registered:
-            self._offered = (self._registered, min(len(self._series), self._registered + MAX_NAMES) - 1)
-        if self._offered is None:
+        if self._ranges_to_reregister:
+            self._range_in_flight = self._ranges_to_reregister[0]
+        elif self._batches[0].highest >= self._registered_count:
+            self._range_in_flight = (
+                self._registered_count,
+                min(len(self._series), self._registered_count + MAX_NAMES) - 1,
+            )
+        if self._range_in_flight is None:
             return self._batches[0].body
-        return self._encode_names_frame(*self._offered)
+        return self._encode_names_frame(*self._range_in_flight)
 
     def _encode_names_frame(self, first: int, last: int) -> bytes:
         series = self._series[first : last + 1]
@@ -155,17 +158,17 @@ class Outgoing:
         if status == 200:
             self._on_accepted()
         elif status == 409:
-            self._unknown.extend(_split_ranges(response.get("ranges", ()), len(self._series)))
-        elif status in (400, 413, 422) and self._offered is None:
+            self._ranges_to_reregister.extend(_split_ranges(response.get("ranges", ()), len(self._series)))
+        elif status in (400, 413, 422) and self._range_in_flight is None:
             self._on_rejected(at)
 
     def _on_accepted(self) -> None:
-        if self._offered is None:
+        if self._range_in_flight is None:
             self._batches.popleft()
-        elif self._unknown:
-            self._unknown.popleft()
+        elif self._ranges_to_reregister:
+            self._ranges_to_reregister.popleft()
         else:
-            self._registered = self._offered[1] + 1
+            self._registered_count = self._range_in_flight[1] + 1
 
     def _on_rejected(self, at: float) -> None:
         """Replace a permanently rejected batch with an empty one that reports the loss.

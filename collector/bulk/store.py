@@ -99,7 +99,7 @@ class CounterStore:
             self.log.append(records)
         for decision in decisions:
             if isinstance(decision, AcceptedFrame):
-                self.admission.count(decision.told, decision.increments)
+                self.admission.count(decision.feed_header, decision.increments)
         return decisions
 
     def recover(self) -> None:
@@ -140,9 +140,9 @@ class CounterStore:
 
     # --- the housekeeping thread --------------------------------------------------------------------------------------
 
-    def seal(self, start: int, tally: IntervalCounts, through: int) -> SealedFile:
+    def seal(self, start: int, counts: IntervalCounts, through: int) -> SealedFile:
         """Write the interval's next version; raises ``OSError``."""
-        return self.sealed.write(start, tally, through, self.admission.dictionary)
+        return self.sealed.write(start, counts, through, self.admission.dictionary)
 
     def write_checkpoint(self, pending: PendingCheckpoint) -> None:
         """Write a checkpoint, and delete the one before it; raises ``OSError``."""

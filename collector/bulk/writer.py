@@ -81,8 +81,8 @@ class CounterWriter:
         self._waiting_bytes = 0
         self._broken = False
         self._retention_clock = RetentionClock(store.admission.received_at)
-        self._resealed_at = 0.0
-        self._forgot_at = 0.0
+        self._last_reseal_at = 0.0
+        self._last_cleanup_at = 0.0
         self._thread = WriteThread[_CounterJob](
             "counters", self.status, self._run_jobs, group_max=GROUP_MAX, bytes_max=GROUP_BYTES_MAX
         )
@@ -200,8 +200,8 @@ class CounterWriter:
             await self._seal(start)
         if due or self.store.log.size_since(self.store.first_segment) > CHECKPOINT_BYTES:
             await self._checkpoint(retention_time)
-        if at - self._forgot_at >= FORGET_SECONDS:  # lists every file: a hundred thousand in a year
-            self._forgot_at = at
+        if at - self._last_cleanup_at >= FORGET_SECONDS:  # lists every file: a hundred thousand in a year
+            self._last_cleanup_at = at
             await asyncio.to_thread(
                 self.store.sealed.forget, retention_time - self._settings.interval_retention_seconds
             )
@@ -214,9 +214,9 @@ class CounterWriter:
         """
         open_starts = list(self.store.admission.open_intervals)
         finished = sorted(s for s in open_starts if s + INTERVAL_SECONDS + self._settings.seal_after_seconds <= at)
-        reseal = at - self._resealed_at >= RESEAL_SECONDS or len(open_starts) >= OPEN_INTERVALS_MAX - 2
+        reseal = at - self._last_reseal_at >= RESEAL_SECONDS or len(open_starts) >= OPEN_INTERVALS_MAX - 2
         if reseal:
-            self._resealed_at = at
+            self._last_reseal_at = at
         return [start for start in finished if reseal or start not in self.store.sealed.newest]
 
     async def _seal(self, start: int) -> None:

@@ -22,14 +22,14 @@ class Matcher(NamedTuple):
     """A condition on one label, such as ``code=~"5.."``. A missing label is empty, and a pattern must match fully."""
 
     label: str
-    sign: str
+    operator: str
     value: str
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether ``labels`` satisfy the condition."""
         actual = labels.get(self.label, "")
-        is_match = actual == self.value if "~" not in self.sign else re.fullmatch(self.value, actual) is not None
-        return is_match is not self.sign.startswith("!")
+        is_match = actual == self.value if "~" not in self.operator else re.fullmatch(self.value, actual) is not None
+        return is_match is not self.operator.startswith("!")
 
 
 Matchers = tuple[Matcher, ...]
@@ -71,7 +71,8 @@ def parse_selector(text: str) -> tuple[str, Matchers]:
 def format_matchers(label_matchers: Matchers) -> str:
     """Format matchers in PromQL syntax, without braces."""
     return ",".join(
-        f"{matcher.label}{matcher.sign}{json.dumps(matcher.value, ensure_ascii=False)}" for matcher in label_matchers
+        f"{matcher.label}{matcher.operator}{json.dumps(matcher.value, ensure_ascii=False)}"
+        for matcher in label_matchers
     )
 
 

@@ -27,7 +27,7 @@ class BatchSubmitter:
     def __init__(self, writer: LedgerWriter, name: str, *, clock: Callable[[], float] = time.time) -> None:
         self._writer = writer
         self._clock = clock
-        self._boot = f"{name}-{secrets.token_hex(6)}"
+        self._boot_id = f"{name}-{secrets.token_hex(6)}"
         self._last_sequence: dict[str, int] = {}
         self._reusable_sequences: dict[str, list[int]] = {}
 
@@ -65,7 +65,7 @@ class BatchSubmitter:
         batch = Batch(
             host=customer,
             zone=zone,
-            boot=self._boot,
+            boot=self._boot_id,
             sequence=number,
             sent_at=self._clock(),
             readings=readings,

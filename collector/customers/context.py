@@ -27,8 +27,10 @@ class CustomerMetrics:
         self.dropped = counter("csm_dropped", "Datagrams dropped by the kernel because the socket buffer was full.")
         self.listening = gauge("csm_listening", "1 while the collector is listening for SDK events.")
         self.lost = counter("csm_lost_readings", "Readings dropped because the ledger was unwritable for too long.")
-        self.other = gauge("overflowed", "Times that a customer or table over the limit was counted as 'other'.")
-        self.unkept = counter("failures_unkept", "Failures that were counted but whose details were dropped.")
+        self.overflowed = gauge("overflowed", "Times that a customer or table over the limit was counted as 'other'.")
+        self.failure_details_dropped = counter(
+            "failures_unkept", "Failures that were counted but whose details were dropped."
+        )
         self.points = counter("points", "Metric points received, by protocol and result.", "protocol", "result")
         self.refused = counter("refused", "Metric requests rejected, by protocol and reason.", "protocol", "reason")
         for reason in IgnoreReason:
@@ -46,7 +48,7 @@ class ReceiverContext:
 
     config: CustomersConfig
     directory: CustomerDirectory
-    figures: CustomerMetrics
+    metrics: CustomerMetrics
     late_seconds: float = LATE_SECONDS
     clock: Callable[[], float] = time.time
 

@@ -40,7 +40,7 @@ class _SecondCounts:
     """The counts of one series in one second."""
 
     counts: dict[Outcome, int] = field(default_factory=dict)
-    unclear: int = 0
+    unknown_outcomes: int = 0
     latency: list[int] | None = None
     failures: list[Observation] = field(default_factory=list)
     points: list[LastPoint] = field(default_factory=list)
@@ -79,9 +79,9 @@ class CountBuffer:
     """The counts received since the last :meth:`drain`. ``details_dropped`` counts failures kept without details."""
 
     def __init__(self) -> None:
-        self._cells: dict[tuple[Series, int], _SecondCounts] = {}
+        self._counts_by_second: dict[tuple[Series, int], _SecondCounts] = {}
         self._details_by_host: dict[str, int] = {}
-        self.unkept = 0
+        self.details_dropped = 0
 
     def add(
         self,
@@ -94,9 +94,9 @@ class CountBuffer:
         failure: Observation | None = None,
     ) -> None:
         """Count requests. ``bucket`` is a success's latency bucket, and ``failure`` the details of a failed attempt."""
-        entry = self._cells.get((series, at))
+        entry = self._counts_by_second.get((series, at))
         if entry is None:
-            entry = self._cells[series, at] = _SecondCounts()
+            entry = self._counts_by_second[series, at] = _SecondCounts()
         entry.counts[outcome] = entry.counts.get(outcome, 0) + count
         if bucket is not None:
             self.add_latency(series, at, bucket, count)
@@ -105,38 +105,38 @@ class CountBuffer:
 
     def add_latency(self, series: Series, at: int, bucket: int, count: int) -> None:
         """Add ``count`` successes to a latency bucket."""
-        entry = self._cells.setdefault((series, at), _SecondCounts())
+        entry = self._counts_by_second.setdefault((series, at), _SecondCounts())
         if entry.latency is None:
             entry.latency = [0] * BUCKETS
         entry.latency[bucket] += count
 
     def add_unobserved(self, series: Series, at: int, count: int) -> None:
         """Count requests with an unknown outcome as unobserved, which is neither good nor bad."""
-        self._cells.setdefault((series, at), _SecondCounts()).unclear += count
+        self._counts_by_second.setdefault((series, at), _SecondCounts()).unknown_outcomes += count
 
     def attach_point(self, series: Series, at: int, point: LastPoint) -> None:
         """Attach a metric point to the counts that it produced, so that they are stored together, if there are any."""
-        entry = self._cells.get((series, at))
+        entry = self._counts_by_second.get((series, at))
         if entry is not None:
             entry.points.append(point)
 
-    def _keep_failure(self, cell: _SecondCounts, host: str, failure: Observation) -> None:
+    def _keep_failure(self, entry: _SecondCounts, host: str, failure: Observation) -> None:
         detail_count = self._details_by_host.get(host, 0)
         if detail_count >= MAX_FAILURE_DETAILS:
-            self.unkept += 1
+            self.details_dropped += 1
             return
         self._details_by_host[host] = detail_count + 1
-        cell.failures.append(failure)
+        entry.failures.append(failure)
 
     def __len__(self) -> int:
-        return len(self._cells)
+        return len(self._counts_by_second)
 
     def drain(self) -> list[CustomerBatch]:
         """Return all buffered counts as batches, and clear the buffer."""
         by_customer: dict[tuple[str, str], list[tuple[Series, int, _SecondCounts]]] = {}
-        for (series, at), entry in self._cells.items():
+        for (series, at), entry in self._counts_by_second.items():
             by_customer.setdefault((series.host, series.zone), []).append((series, at, entry))
-        self._cells, self._details_by_host = {}, {}
+        self._counts_by_second, self._details_by_host = {}, {}
         return [
             _build_batch(customer_and_zone, counted[start : start + READINGS_MAX])
             for customer_and_zone, counted in by_customer.items()
@@ -161,11 +161,11 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
             connection=Connection.POOLED,
             operation=series.operation,
             at=at,
-            count=entry.unclear,
+            count=entry.unknown_outcomes,
             reason="unknown_outcome",
         )
         for series, at, entry in counted
-        if entry.unclear
+        if entry.unknown_outcomes
     )
     return CustomerBatch(
         *customer_and_zone, readings, unobserved, tuple(point for _, _, entry in counted for point in entry.points)

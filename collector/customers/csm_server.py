@@ -47,20 +47,20 @@ class CsmServer:
 
     def __init__(self, context: ReceiverContext, submitter: BatchSubmitter, before: LastActivity | None = None) -> None:
         """Create the server. ``before`` lists the customers that sent events before the last restart, and until when."""
-        self._reception = context
+        self._context = context
         self._config = context.config
-        self._metrics = context.figures
-        self._outlet = submitter
+        self._metrics = context.metrics
+        self._submitter = submitter
         self._previous_run = before or LastActivity()
         self._downtime = DowntimeReporter(LastActivity(), 0.0, late_seconds=0.0)
         self._services = frozenset(self._config.csm_services)
         self._buffer = CountBuffer()
-        self._series: dict[tuple[str, OperationClass, Level, str], Series] = {}
-        self._events = dict.fromkeys(Level, 0)
+        self._series_cache: dict[tuple[str, OperationClass, Level, str], Series] = {}
+        self._event_counts = dict.fromkeys(Level, 0)
         self._pending: list[CustomerBatch] = []
-        self._unkept_reported = 0
+        self._details_dropped_reported = 0
         self._dropped_reported = 0
-        self._missing: dict[str, int] = {}
+        self._lost_by_reason: dict[str, int] = {}
         self.port: int | None = None
 
     async def run(self) -> None:
@@ -80,7 +80,7 @@ class CsmServer:
         self.port = sock.getsockname()[1]
         self._metrics.listening.set(1)
         self._downtime = DowntimeReporter(
-            self._previous_run, self._reception.clock(), late_seconds=self._reception.late_seconds
+            self._previous_run, self._context.clock(), late_seconds=self._context.late_seconds
         )
         loop.add_reader(sock.fileno(), self._receive, sock)
         logger.info("SDK events are heard at %s:%d (UDP)", self._config.csm_host, self.port)
@@ -100,7 +100,7 @@ class CsmServer:
     # --- receiving ---
 
     def _receive(self, sock: socket.socket) -> None:
-        now = self._reception.clock()
+        now = self._context.clock()
         for _ in range(DATAGRAMS_PER_READ):
             try:
                 datagram = sock.recv(csm.DATAGRAM_BYTES_MAX + 1)
@@ -114,7 +114,7 @@ class CsmServer:
         """Count one datagram that arrived at time ``at``, or count the reason for ignoring it."""
         try:
             self._count(
-                csm.parse_event(datagram, at=at, services=self._services, late_seconds=self._reception.late_seconds)
+                csm.parse_event(datagram, at=at, services=self._services, late_seconds=self._context.late_seconds)
             )
         except IgnoredError as ignored:
             self._metrics.ignored.labels(ignored.reason.value).inc()
@@ -123,20 +123,20 @@ class CsmServer:
 
     def _count(self, event: SdkEvent) -> None:
         key = (event.client_id, event.operation, event.level, event.host)
-        series = self._series.get(key) or self._resolve_series(key)
+        series = self._series_cache.get(key) or self._resolve_series(key)
         failure = event.failure(series.table, series.endpoint or event.host)
         self._buffer.add(series, int(event.at), event.outcome, bucket=event.bucket, failure=failure)
-        self._events[event.level] += 1
+        self._event_counts[event.level] += 1
 
     def _resolve_series(self, key: tuple[str, OperationClass, Level, str]) -> Series:
         """Return the series for an event's dimensions, and cache it."""
         client_id, operation, level, host = key
-        customer = self._reception.directory.resolve_client_id(client_id)
+        customer = self._context.directory.resolve_client_id(client_id)
         series = customer_series(customer, operation, level, self._endpoint(host))
         if OTHER not in (customer.name, customer.table):  # not cached, so that every overflow is counted
-            if len(self._series) >= SERIES_MAX:
-                self._series.clear()
-            self._series[key] = series
+            if len(self._series_cache) >= SERIES_MAX:
+                self._series_cache.clear()
+            self._series_cache[key] = series
         return series
 
     def _endpoint(self, host: str) -> str | None:
@@ -149,9 +149,9 @@ class CsmServer:
         """Write the counts since the last flush to the ledger. If ``sock`` is given, also report its kernel drops."""
         if sock is not None:
             self._record_drops(sock)
-        for level, count in self._events.items():
+        for level, count in self._event_counts.items():
             self._metrics.events.labels(level.value).inc(count)
-        self._events = dict.fromkeys(Level, 0)
+        self._event_counts = dict.fromkeys(Level, 0)
         self._pending += self._buffer.drain()
         self._enforce_pending_limit()
         batches, self._pending = self._pending, []
@@ -162,18 +162,18 @@ class CsmServer:
         self._pending = [
             batch for batch, result in zip(batches, results, strict=True) if result is False
         ] + self._pending
-        self._metrics.other.set(self._reception.directory.overflowed)
+        self._metrics.overflowed.set(self._context.directory.overflowed)
 
     async def _submit(self, batch: CustomerBatch) -> bool:
         """Write one batch, with any downtime or lost events to report. Return False if the batch must be retried."""
         customer, zone, readings, *_ = batch
-        downtime = unobserved = self._downtime.pop_unobserved(customer, self._reception.clock())
-        if customer == RECEIVER and self._missing:
+        downtime = unobserved = self._downtime.pop_unobserved(customer, self._context.clock())
+        if customer == RECEIVER and self._lost_by_reason:
             unobserved = tuple(
-                _build_unobserved(reason, count, readings[0].at) for reason, count in self._missing.items()
+                _build_unobserved(reason, count, readings[0].at) for reason, count in self._lost_by_reason.items()
             )
         try:
-            await self._outlet.deliver(customer, zone, readings, unobserved)
+            await self._submitter.deliver(customer, zone, readings, unobserved)
         except (BusyError, StorageUnavailableError):
             if downtime:
                 self._downtime.requeue(customer)
@@ -181,12 +181,12 @@ class CsmServer:
         except RejectedError as refused:
             logger.error("counts of %s were refused: %s", customer, refused)  # noqa: TRY400 (not a bug in this code)
         if customer == RECEIVER:
-            self._missing = {}
+            self._lost_by_reason = {}
         return True
 
     def _loss_batch(self) -> CustomerBatch | None:
         """Return a batch with one empty reading to carry the counts of lost events, or None if none were lost."""
-        if not self._missing:
+        if not self._lost_by_reason:
             return None
         series = Series(
             vantage=Vantage.CUSTOMER,
@@ -196,18 +196,18 @@ class CsmServer:
             table="",
             level=Level.ATTEMPT,
         )
-        return CustomerBatch(RECEIVER, "", (Reading(series=series, at=int(self._reception.clock()), counts={}),))
+        return CustomerBatch(RECEIVER, "", (Reading(series=series, at=int(self._context.clock()), counts={}),))
 
     def _enforce_pending_limit(self) -> None:
         """Drop the oldest pending batches beyond ``PENDING_MAX``, and update the metrics of dropped data."""
-        details_dropped = self._buffer.unkept - self._unkept_reported
-        self._unkept_reported += details_dropped
-        self._metrics.unkept.inc(details_dropped)
+        details_dropped = self._buffer.details_dropped - self._details_dropped_reported
+        self._details_dropped_reported += details_dropped
+        self._metrics.failure_details_dropped.inc(details_dropped)
         while len(self._pending) > PENDING_MAX:
             readings = self._pending.pop(0).readings
             self._metrics.lost.inc(len(readings))
             lost = sum(sum(reading.counts.values()) for reading in readings)
-            self._missing["csm_lost"] = self._missing.get("csm_lost", 0) + lost
+            self._lost_by_reason["csm_lost"] = self._lost_by_reason.get("csm_lost", 0) + lost
 
     def _record_drops(self, sock: socket.socket) -> None:
         """Record the datagrams that the kernel has dropped since the last flush as lost events."""
@@ -216,7 +216,7 @@ class CsmServer:
         if new > 0:
             self._dropped_reported = dropped
             self._metrics.dropped.inc(new)
-            self._missing["csm_dropped"] = self._missing.get("csm_dropped", 0) + new
+            self._lost_by_reason["csm_dropped"] = self._lost_by_reason.get("csm_dropped", 0) + new
             logger.warning("the kernel dropped %d SDK events: raise collector.customers.csm_buffer_bytes", new)
 
 

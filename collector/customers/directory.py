@@ -29,7 +29,7 @@ class CustomerDirectory:
 
     def __init__(self, config: CustomersConfig) -> None:
         self._config = config
-        self._known = {alias: customer for customer in config.known for alias in (customer.name, *customer.ids)}
+        self._configured = {alias: customer for customer in config.known for alias in (customer.name, *customer.ids)}
         self._tables: dict[str, set[str]] = {customer.name: {customer.table} for customer in config.known}
         self._cache: dict[tuple[str, str, str], CustomerIdentity] = {}
         self.overflowed = 0
@@ -41,7 +41,7 @@ class CustomerDirectory:
         """
         identity = client_id.strip().strip("\"'")
         name, slash, table = identity.rpartition("/")
-        return self.resolve(name, table) if slash and identity not in self._known else self.resolve(identity)
+        return self.resolve(name, table) if slash and identity not in self._configured else self.resolve(identity)
 
     def resolve(self, identity: str, table: str = "", zone: str = "") -> CustomerIdentity:
         """Return the customer for ``identity``, which may contain slashes. Raises :class:`UnknownCustomerError`."""
@@ -55,7 +55,7 @@ class CustomerDirectory:
 
     def _find(self, identity: str, table: str, zone: str) -> CustomerIdentity:
         _check_names(identity, table, zone)
-        configured = self._known.get(identity)
+        configured = self._configured.get(identity)
         if configured is not None:
             return CustomerIdentity(
                 configured.name, zone or configured.zone, self._admit_table(configured.name, table or configured.table)

@@ -50,18 +50,18 @@ class MetricReceivers:
         known: Iterable[LastPoint] = (),
     ) -> None:
         """Create the handlers. ``known`` holds the last points that an earlier process run counted."""
-        self._reception = context
+        self._context = context
         self._config = context.config
-        self._metrics = context.figures
-        self._outlet = submitter
+        self._metrics = context.metrics
+        self._submitter = submitter
         self._body_seconds = body_seconds
-        self._rules = remote_write.CounterMapper(self._config)
+        self._counter_mapper = remote_write.CounterMapper(self._config)
         self._streams = StreamTracker(self._config.streams_max, born_ns=int(context.clock() * 1e9), known=known)
         self._buffer = CountBuffer()
-        self._waiting: list[CustomerBatch] = []
+        self._pending: list[CustomerBatch] = []
         self._lock = asyncio.Lock()
         self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
-        self._bodies = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
+        self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register ``POST /v1/otlp/v1/metrics`` and ``POST /v1/write``."""
@@ -135,18 +135,18 @@ class MetricReceivers:
         async with self._lock:
             await self._flush()
             for labels, samples in series:
-                self._rules.learn(labels, samples)
+                self._counter_mapper.learn(labels, samples)
             results = [self._count_sample(labels, sample) for labels, samples in series for sample in samples]
             await self._flush()
         self._record_results("remote_write", results)
 
     def _count_sample(self, labels: remote_write.Labels, sample: remote_write.RemoteSample) -> str:
-        dimensions = self._rules.dimensions_of(labels)
+        dimensions = self._counter_mapper.dimensions_of(labels)
         if isinstance(dimensions, str):
             return dimensions
         if _is_too_long(labels.items()):
             return "labels_too_long"
-        point = self._rules.to_stream_point(labels, sample)
+        point = self._counter_mapper.to_stream_point(labels, sample)
         return point if isinstance(point, str) else self._count(dimensions, point)
 
     # --- both -------------------------------------------------------------------------------------------------------------------
@@ -166,7 +166,7 @@ class MetricReceivers:
         if max(increase) > COUNT_MAX:
             return "count_too_large"
         try:
-            customer = self._reception.directory.resolve(dimensions.customer, dimensions.table, dimensions.zone)
+            customer = self._context.directory.resolve(dimensions.customer, dimensions.table, dimensions.zone)
         except UnknownCustomerError as unknown:
             return str(unknown)
         series, at = (
@@ -184,37 +184,37 @@ class MetricReceivers:
         return "bad_outcome" if dimensions.outcome is None else "counted"
 
     def _check_timestamp(self, at_ns: int) -> str | None:
-        now = self._reception.clock()
+        now = self._context.clock()
         if at_ns > (now + FUTURE_SECONDS) * 1e9:
             return "from_the_future"
-        return "too_old" if at_ns < (now - self._reception.late_seconds) * 1e9 else None
+        return "too_old" if at_ns < (now - self._context.late_seconds) * 1e9 else None
 
     async def _flush(self) -> None:
         """Write all pending counts to the ledger. If that fails, keep them and raise :class:`RequestRejectedError`."""
-        self._waiting += self._buffer.drain()
-        batches, self._waiting = self._waiting, []
+        self._pending += self._buffer.drain()
+        batches, self._pending = self._pending, []
         deliveries = (
-            self._outlet.deliver(batch.customer, batch.zone, batch.readings, batch.unobserved, batch.points)
+            self._submitter.deliver(batch.customer, batch.zone, batch.readings, batch.unobserved, batch.points)
             for batch in batches
         )
         results = await asyncio.gather(*deliveries, return_exceptions=True)
         retryable = (BusyError, StorageUnavailableError)
-        self._waiting = [batch for batch, result in zip(batches, results, strict=True) if isinstance(result, retryable)]
+        self._pending = [batch for batch, result in zip(batches, results, strict=True) if isinstance(result, retryable)]
         for result in results:
             if isinstance(result, BaseException) and not isinstance(result, (*retryable, RejectedError)):
                 raise result
-        if self._streams.unwritten and not self._waiting:
+        if self._streams.unwritten and not self._pending:
             with contextlib.suppress(StorageUnavailableError):  # retried at the next flush
-                await self._outlet.save_points(tuple(self._streams.unwritten))
+                await self._submitter.save_points(tuple(self._streams.unwritten))
                 self._streams.unwritten.clear()
-        if self._waiting:
+        if self._pending:
             raise RequestRejectedError(503, "busy", "the ledger cannot be written now: send it again")
 
     def _record_results(self, protocol: str, results: list[str]) -> int:
         """Count the points' result codes in the metrics, and return the number of points that were rejected."""
         for result in set(results):
             self._metrics.points.labels(protocol, result).inc(results.count(result))
-        self._metrics.other.set(self._reception.directory.overflowed)
+        self._metrics.overflowed.set(self._context.directory.overflowed)
         not_rejected = ("counted", "repeated", "baseline", "stale", "other_metric", "other_service")
         return sum(result not in not_rejected for result in results)
 
@@ -233,7 +233,7 @@ class MetricReceivers:
         Sources: Remote-Write 1.0, "Retries & Backoff"; the OTLP specification, "Retryable Response Codes".
         """
         try:
-            return await self._bodies.read(request, self._body_seconds)
+            return await self._body_reader.read(request, self._body_seconds)
         except RejectedError as refused:
             status = 503 if refused.reason is RejectionReason.BODY_TIMEOUT else STATUS[refused.reason]
             raise RequestRejectedError(status, refused.reason.value, refused.detail) from refused

@@ -158,7 +158,7 @@ def to_stream_point(metric: OtlpMetric, point: DataPoint) -> StreamPoint:
         is_unbroken=metric.temporality != DELTA and point.start_ns > 0,
         delta=metric.temporality == DELTA,
         settles_ns=EXPORT_NS,
-        former=(resource, metric.name, attributes),
+        legacy_stream=(resource, metric.name, attributes),
     )
 
 

@@ -24,14 +24,14 @@ class RequestRejectedError(Exception):
         self.status, self.reason, self.detail = status, reason, detail
 
 
-def read_otlp(body: bytes, kind: str, encoding: str) -> list[otlp.OtlpMetric]:
+def read_otlp(body: bytes, content_type: str, encoding: str) -> list[otlp.OtlpMetric]:
     """Parse the metrics of an OTLP request. Raises :class:`RequestRejectedError`."""
     plain = inflate(body, encoding)
-    if kind == JSON and len(plain) > JSON_BYTES_MAX:
+    if content_type == JSON and len(plain) > JSON_BYTES_MAX:
         raise RequestRejectedError(413, "oversized", f"JSON: at most {JSON_BYTES_MAX} bytes; send protobuf")
     metrics, points = [], 0
     try:
-        for metric in otlp_json.read(plain) if kind == JSON else otlp_protobuf.read(plain):
+        for metric in otlp_json.read(plain) if content_type == JSON else otlp_protobuf.read(plain):
             points += len(metric.points)
             if points > otlp.POINTS_MAX:
                 raise RequestRejectedError(413, "too_many_points", f"at most {otlp.POINTS_MAX} points")

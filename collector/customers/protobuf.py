@@ -100,16 +100,16 @@ def sfixed64(value: int | memoryview) -> int:
     return int(_unpack(_I64, value))
 
 
-def _unpack(kind: struct.Struct, value: int | memoryview) -> int | float:
-    if isinstance(value, int) or len(value) != kind.size:
+def _unpack(layout: struct.Struct, value: int | memoryview) -> int | float:
+    if isinstance(value, int) or len(value) != layout.size:
         raise ProtobufError("eight bytes are needed")
-    unpacked: int | float = kind.unpack(value)[0]
+    unpacked: int | float = layout.unpack(value)[0]
     return unpacked
 
 
-def packed(kind: str, value: int | memoryview) -> tuple[float, ...]:
+def packed(format_code: str, value: int | memoryview) -> tuple[float, ...]:
     """Decode a packed field of 8-byte values, ``Q`` (fixed64) or ``d`` (double). An unpacked one is read too."""
     data = message(value)
     if len(data) % 8:
         raise ProtobufError("a list of eight-byte values is cut off")
-    return struct.unpack(f"<{len(data) // 8}{kind}", data)
+    return struct.unpack(f"<{len(data) // 8}{format_code}", data)

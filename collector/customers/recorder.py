@@ -25,7 +25,7 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 logger = logging.getLogger("fivenines.customer")
 
-CELLS_MAX = 5_000
+BUFFER_ENTRIES_MAX = 5_000
 """The maximum number of (second, key) entries in the buffer. A collector accepts 10,000 of them per batch."""
 FAILURES_MAX = 500
 """The maximum number of buffered failures that keep their details. Further ones are only counted."""
@@ -65,7 +65,7 @@ class Recorder:
         self, customer: str, collector: str = "http://127.0.0.1:8081", *, token: str | None = None, zone: str = "",
         seconds: float = 1.0,
     ) -> None:  # fmt: skip
-        self._customer, self._zone, self._seconds = customer, zone, seconds
+        self._customer, self._zone, self._interval_seconds = customer, zone, seconds
         self._url = urllib.parse.urlsplit(collector)
         if self._url.scheme not in ("http", "https") or not self._url.hostname:
             raise ValueError(f"collector: {collector!r} is not a base URL such as http://127.0.0.1:8081")
@@ -80,10 +80,10 @@ class Recorder:
         """Start with empty counts, no thread, and a new random id (``boot``) under which batches are numbered."""
         self._lock = threading.Lock()
         self._wake = threading.Event()
-        self._cells: dict[tuple[int, CountKey], _BufferedCounts] = {}
-        self._failures = 0
+        self._buffer: dict[tuple[int, CountKey], _BufferedCounts] = {}
+        self._failure_details_count = 0
         self._lost: dict[OperationClass, int] = {}
-        self._boot, self._sequence = uuid.uuid4().hex, 0
+        self._boot_id, self._sequence = uuid.uuid4().hex, 0
         self._in_flight: bytes | None = None
         self._thread: threading.Thread | None = None
         self._closing = False
@@ -101,18 +101,18 @@ class Recorder:
     ) -> None:
         """Count one attempt or call that began at ``at`` (UTC epoch seconds)."""
         with self._lock:
-            entry = self._cells.get((int(at), key))
+            entry = self._buffer.get((int(at), key))
             if entry is None:
-                if len(self._cells) >= CELLS_MAX:
+                if len(self._buffer) >= BUFFER_ENTRIES_MAX:
                     self._lost[key.operation] = self._lost.get(key.operation, 0) + 1
                     return
-                entry = self._cells[int(at), key] = _BufferedCounts()
+                entry = self._buffer[int(at), key] = _BufferedCounts()
             entry.counts[outcome] = entry.counts.get(outcome, 0) + 1
             if outcome is Outcome.SUCCESS and latency_ms is not None:
                 entry.latency = entry.latency or [0] * (len(LATENCY_BOUNDS_MS) + 1)
                 entry.latency[bucket_of(latency_ms)] += 1
-            if failure is not None and self._failures < FAILURES_MAX:
-                self._failures += 1
+            if failure is not None and self._failure_details_count < FAILURES_MAX:
+                self._failure_details_count += 1
                 entry.failures.append(failure)
             if self._thread is None and not self._closing:
                 self._thread = threading.Thread(target=self._run, name="fivenines-customer", daemon=True)
@@ -130,7 +130,7 @@ class Recorder:
 
     def _run(self) -> None:
         while True:
-            is_closing = self._wake.wait(self._seconds)
+            is_closing = self._wake.wait(self._interval_seconds)
             try:
                 done = self._send()
             except Exception:
@@ -143,7 +143,7 @@ class Recorder:
 
     def _is_idle(self) -> bool:
         with self._lock:
-            return not self._cells and self._in_flight is None
+            return not self._buffer and self._in_flight is None
 
     def _send(self) -> bool:
         """Send everything counted so far. Return False if a batch has to be retried."""
@@ -158,17 +158,17 @@ class Recorder:
 
     def _encode_next_batch(self) -> bytes | None:
         with self._lock:
-            entries, lost = self._cells, self._lost
+            entries, lost = self._buffer, self._lost
             if not entries:
                 return None
-            self._cells, self._lost, self._failures = {}, {}, 0
+            self._buffer, self._lost, self._failure_details_count = {}, {}, 0
         self._sequence += 1
         now = time.time()
         readings = [self._encode_reading(at, key, entry) for (at, key), entry in entries.items()]
         batch = {
             "host": self._customer,
             "zone": self._zone,
-            "boot": self._boot,
+            "boot": self._boot_id,
             "sequence": self._sequence,
             "sent_at": now,
             "readings": readings,
@@ -176,7 +176,7 @@ class Recorder:
         }
         return json.dumps(batch, separators=(",", ":")).encode()
 
-    def _encode_reading(self, at: int, key: CountKey, cell: _BufferedCounts) -> dict[str, Any]:
+    def _encode_reading(self, at: int, key: CountKey, entry: _BufferedCounts) -> dict[str, Any]:
         series = {
             "vantage": "customer",
             "host": self._customer,
@@ -186,8 +186,8 @@ class Recorder:
             "endpoint": key.endpoint,
             "level": key.level,
         }
-        failures = [_encode_failure(failure) for failure in cell.failures]
-        return {"series": series, "at": at, "counts": cell.counts, "latency": cell.latency, "failures": failures}
+        failures = [_encode_failure(failure) for failure in entry.failures]
+        return {"series": series, "at": at, "counts": entry.counts, "latency": entry.latency, "failures": failures}
 
     def _post(self, body: bytes) -> bool:
         """Post a batch. Return True if it needs no retry, having been accepted or permanently rejected."""

@@ -108,15 +108,15 @@ class CounterMapper:
             for rule in config.counters
         }
         """By metric, the labels that do not identify the program: they vary by request, or by Prometheus replica."""
-        self._starts: dict[tuple[str, str], dict[Target, int]] = {}
-        self._gauges: set[str] = set()
+        self._start_times: dict[tuple[str, str], dict[Target, int]] = {}
+        self._gauge_names: set[str] = set()
 
     def dimensions_of(self, labels: Labels) -> PointDimensions | str:
         """Return the dimensions that a series counts, or the reason to skip it: ``other_metric``, ``not_a_counter``."""
         rule = self._rules.get(labels.get("__name__", ""))
         if rule is None:
             return "other_metric"
-        if rule.metric in self._gauges:
+        if rule.metric in self._gauge_names:
             return "not_a_counter"
         return PointDimensions(
             customer=labels.get(rule.customer_label, ""),
@@ -130,11 +130,11 @@ class CounterMapper:
     def learn(self, labels: Labels, samples: tuple[RemoteSample, ...]) -> None:
         """Record a program's start time, or that a metric is a gauge, if this series carries that information."""
         if labels.get(TYPE) == "gauge" and labels.get("__name__") in self._rules:
-            self._gauges.add(labels["__name__"])
+            self._gauge_names.add(labels["__name__"])
         if labels.get("__name__") == START and samples and samples[-1].value is not None:
-            if len(self._starts) >= STARTS_MAX:
-                self._starts.clear()
-            starts = self._starts.setdefault(_instance_of(labels), {})
+            if len(self._start_times) >= STARTS_MAX:
+                self._start_times.clear()
+            starts = self._start_times.setdefault(_instance_of(labels), {})
             if len(starts) >= TARGETS_MAX:
                 starts.clear()
             starts[_sorted_pairs(labels, self._replica_labels | {"__name__"})] = int(
@@ -151,7 +151,7 @@ class CounterMapper:
         if not isfinite(sample.value) or not 0 <= sample.value < 2**63:
             return "not_a_count"
         name = labels["__name__"]
-        starts = self._starts.get(_instance_of(labels), {})
+        starts = self._start_times.get(_instance_of(labels), {})
         targets = (target for target in starts if all(labels.get(label) == value for label, value in target))
         return StreamPoint(
             stream=_sorted_pairs(labels, self._replica_labels),

@@ -67,7 +67,7 @@ class StreamPoint:
     delta: bool = False
     settles_ns: int = 0
     replica: str = ""
-    former: Hashable = None
+    legacy_stream: Hashable = None
 
 
 def digest_of(stream: Hashable) -> bytes:
@@ -91,23 +91,23 @@ class StreamTracker:
     def __init__(self, max_streams: int, *, born_ns: int, known: Iterable[LastPoint] = ()) -> None:
         known = [point for point in known if point.at_ns > born_ns - RESUME_MAX_AGE_NS]
         self._max_streams = max_streams
-        self._last = {point.stream: point for point in known if point.values}
+        self._last_points = {point.stream: point for point in known if point.values}
         self._sources = {point.stream: point for point in known if not point.values}
         """Each source, stored as a point without values. New streams that appear after its ``start_ns`` begin at zero."""
-        self._born_ns = born_ns
+        self._started_ns = born_ns
         self._offline_since_ns = known[-1].at_ns if known else born_ns
         """No collector was listening between this time and the start of this process."""
-        self._first_ns = known[0].at_ns if known else born_ns
-        self._followed: dict[bytes, str] = {}
+        self._watching_since_ns = known[0].at_ns if known else born_ns
+        self._followed_replicas: dict[bytes, str] = {}
         self.unwritten: list[LastPoint] = []
 
     def __len__(self) -> int:
-        return len(self._last)
+        return len(self._last_points)
 
     def apply(self, point: StreamPoint) -> Values | str:
         """Record a point and return its increase, or a code: ``repeated``, ``baseline``, ``too_many_streams``."""
         stream = digest_of(point.stream)
-        last = self._last.pop(stream, None) or self._pop_legacy_point(
+        last = self._last_points.pop(stream, None) or self._pop_legacy_point(
             point
         )  # reinserted last, so the order is by latest point
         if last is None and not self._make_room(point.at_ns):
@@ -120,11 +120,11 @@ class StreamTracker:
         else:
             increase = point.values if point.delta else _difference(last, point)
         if last is not None and increase is None and not _stays_lower(last, point):
-            self._last[stream] = last
+            self._last_points[stream] = last
             return "repeated"
-        accepted = self._last[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
+        accepted = self._last_points[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
         if point.replica:
-            self._followed[stream] = point.replica
+            self._followed_replicas[stream] = point.replica
         if increase is None or (
             last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
         ):
@@ -133,7 +133,7 @@ class StreamTracker:
 
     def newest(self) -> LastPoint:
         """Return the most recently accepted point, which is to be stored with its increase."""
-        return next(reversed(self._last.values()))
+        return next(reversed(self._last_points.values()))
 
     def _counts_from_zero(self, point: StreamPoint, settled_ns: int) -> bool:
         """Return True if everything that a new stream has counted accrued while the collector was watching."""
@@ -141,9 +141,9 @@ class StreamTracker:
             return False  # in OpenTelemetry this marks a resumed sequence with an unknown start
         if point.at_ns > settled_ns:
             return True
-        self._first_ns = min(self._first_ns, point.at_ns)
-        began_ns = self._born_ns if self._offline_since_ns < point.start_ns < self._born_ns else point.start_ns
-        return point.start_ns > self._first_ns and point.at_ns - began_ns <= FIRST_REPORT_NS
+        self._watching_since_ns = min(self._watching_since_ns, point.at_ns)
+        began_ns = self._started_ns if self._offline_since_ns < point.start_ns < self._started_ns else point.start_ns
+        return point.start_ns > self._watching_since_ns and point.at_ns - began_ns <= FIRST_REPORT_NS
 
     def _source_settled_ns(self, point: StreamPoint) -> int:
         """Return the time after which a new stream of the point's source is known to begin at zero."""
@@ -163,26 +163,26 @@ class StreamTracker:
 
         Two replicas read a counter at slightly different times, so their interleaved values would go up and down.
         """
-        is_followed = not point.replica or self._followed.get(stream) == point.replica
+        is_followed = not point.replica or self._followed_replicas.get(stream) == point.replica
         return is_followed or point.at_ns > last.at_ns + REPLICA_SILENT_NS
 
     def _pop_legacy_point(self, point: StreamPoint) -> LastPoint | None:
         """Remove and return the last point of the same sequence that is stored under its identity in older ledgers."""
-        former = digest_of(point.former) if point.former else b""
-        legacy = self._last.get(former)
+        former = digest_of(point.legacy_stream) if point.legacy_stream else b""
+        legacy = self._last_points.get(former)
         if legacy is None or not (point.delta or legacy.start_ns == point.start_ns):
             return None
-        return self._last.pop(former)
+        return self._last_points.pop(former)
 
     def _make_room(self, at_ns: int) -> bool:
         """Return True if there is space for a new stream, evicting the oldest one if it has long been silent."""
-        if len(self._last) < self._max_streams:
+        if len(self._last_points) < self._max_streams:
             return True
-        oldest = next(iter(self._last))
-        if self._last[oldest].at_ns >= at_ns - FORGET_NS:
+        oldest = next(iter(self._last_points))
+        if self._last_points[oldest].at_ns >= at_ns - FORGET_NS:
             return False
-        del self._last[oldest]
-        self._followed.pop(oldest, None)
+        del self._last_points[oldest]
+        self._followed_replicas.pop(oldest, None)
         return True
 
 

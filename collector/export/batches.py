@@ -120,10 +120,10 @@ class SamplePacker:
         self, totals: ExportTotals, *, external: Iterable[tuple[str, str]], step_ms: int, samples_max: int
     ) -> None:
         self.totals = totals
-        self._external = tuple(external)
+        self._external_labels = tuple(external)
         self._step_ms = step_ms
         self._samples_max = samples_max
-        self._encoded: dict[SeriesKey, bytes] = {}
+        self._encoded_labels: dict[SeriesKey, bytes] = {}
         self._exported = {(name, labels) for name, labels, _ in self._samples(self._all_keys())}
 
     def pack(
@@ -188,10 +188,10 @@ class SamplePacker:
             yield WriteBatch(tuple(batch))
 
     def _encode_labels(self, key: SeriesKey) -> bytes:
-        encoded = self._encoded.get(key)
+        encoded = self._encoded_labels.get(key)
         if encoded is None:
             name, labels = key
             own_labels = {label for label, _ in labels}
-            external = [pair for pair in self._external if pair[0] not in own_labels]
-            encoded = self._encoded[key] = message.labels(name, (*labels, *external))
+            external = [pair for pair in self._external_labels if pair[0] not in own_labels]
+            encoded = self._encoded_labels[key] = message.labels(name, (*labels, *external))
         return encoded

@@ -116,7 +116,7 @@ class RemoteWriteSender:
         ledger: str,
         reader: LedgerReader,
         writer: LedgerWriter,
-        figures: RemoteWriteMetrics,
+        metrics: RemoteWriteMetrics,
         clock: Callable[[], float] = time.time,
     ) -> None:
         """Create the sender.
@@ -125,14 +125,14 @@ class RemoteWriteSender:
         collectors never send the same series.
         """
         self._labels = {"collector": ledger, **config.labels}
-        self._config, self._reader, self._writer, self._metrics, self._clock = config, reader, writer, figures, clock
+        self._config, self._reader, self._writer, self._metrics, self._clock = config, reader, writer, metrics, clock
         start = 0 if config.backfill else writer.status.newest
-        self._file = PositionFile(folder / "remote_write" / f"{config.name}.db", start=start)
+        self._position_file = PositionFile(folder / "remote_write" / f"{config.name}.db", start=start)
         self._packer = self._new_packer()
-        self._is_resending = bool(self._file.position.sending)
+        self._is_resending = bool(self._position_file.position.sending)
         self._warned_at = 0.0
-        figures.init_receiver(config.name)
-        figures.behind.labels(config.name).set_function(self._entries_behind)
+        metrics.init_receiver(config.name)
+        metrics.behind.labels(config.name).set_function(self._entries_behind)
 
     async def run(self) -> None:
         """Push until cancelled."""
@@ -145,29 +145,29 @@ class RemoteWriteSender:
                     logger.exception("remote write to %s failed; it is tried again", self._config.name)
                     self._metrics.failures.labels(self._config.name).inc()
                     self._packer = self._new_packer()
-                    self._is_resending = bool(self._file.position.sending)
+                    self._is_resending = bool(self._position_file.position.sending)
                     has_more = False
                 if not has_more:
                     await self._pause()
         finally:
             await self._send_stale_markers(client)
             await client.close()
-            self._file.close()
+            self._position_file.close()
 
-    async def _send_stale_markers(self, receiver: RemoteWriteClient) -> None:
+    async def _send_stale_markers(self, client: RemoteWriteClient) -> None:
         """Mark all series as stale at shutdown, unless samples are still in flight. A restart resumes the series."""
-        position = self._file.position
+        position = self._position_file.position
         if position.sending or not position.told.at_ms:
             return
         batches = self._packer.stale_markers(position.told.at_ms + 1)
         with contextlib.suppress(TimeoutError, OSError):
             async with asyncio.timeout(SHUTDOWN_TIMEOUT_SECONDS):
-                await asyncio.gather(*(receiver.post(batch.body()) for batch in batches))
+                await asyncio.gather(*(client.post(batch.body()) for batch in batches))
 
     def _new_packer(self) -> SamplePacker:
         config = self._config
         return SamplePacker(
-            self._file.load_totals(CELLS_MAX),
+            self._position_file.load_totals(CELLS_MAX),
             external=self._labels.items(),
             step_ms=round(config.step_seconds * 1000),
             samples_max=config.samples_per_request,
@@ -178,10 +178,10 @@ class RemoteWriteSender:
         step = self._config.step_seconds
         await asyncio.sleep(step - self._clock() % step + 0.02)
 
-    async def _run_round(self, receiver: RemoteWriteClient) -> bool:
+    async def _run_round(self, client: RemoteWriteClient) -> bool:
         """Read entries, plan frames, send them and record the progress. Return True if more entries are waiting."""
-        entries, more = await self._read(self._file.position.told.cursor)
-        position = self._file.position  # read after the feed, because skipping a gap changes the position
+        entries, more = await self._read(self._position_file.position.told.cursor)
+        position = self._position_file.position  # read after the feed, because skipping a gap changes the position
         frames = position.sending or self._plan(position.told, entries, more=more)
         while position.sending and entries and entries[-1].cursor < frames[-1].cursor:
             following, more = await self._read(entries[-1].cursor)
@@ -189,8 +189,8 @@ class RemoteWriteSender:
         if not frames:
             return False
         batches, changed = await asyncio.to_thread(self._prepare, position.told, frames, entries)
-        await self._send_all(receiver, batches)
-        await asyncio.to_thread(self._file.mark_sent, frames[-1], self._packer.totals, changed)
+        await self._send_all(client, batches)
+        await asyncio.to_thread(self._position_file.mark_sent, frames[-1], self._packer.totals, changed)
         self._is_resending = False
         self._metrics.last_sent_timestamp.labels(self._config.name).set(frames[-1].at_ms / 1000)
         return more
@@ -201,7 +201,7 @@ class RemoteWriteSender:
         oldest, bodies = await self._reader.feed(after, ENTRIES_MAX)
         if after > newest or (oldest is not None and after < oldest - 1):
             await asyncio.to_thread(self._skip_gap, after, 0 if oldest is None else oldest - 1)
-            return await self._read(self._file.position.told.cursor)
+            return await self._read(self._position_file.position.told.cursor)
         entries = await asyncio.to_thread(lambda: [msgspec.json.decode(body, type=FeedEntry) for body in bodies])
         return entries, bool(entries) and entries[-1].cursor < newest
 
@@ -213,7 +213,7 @@ class RemoteWriteSender:
         )
         self._metrics.gaps.labels(self._config.name).inc()
         self._metrics.gap_entries.labels(self._config.name).inc(lost)
-        self._file.skip_to(cursor)
+        self._position_file.skip_to(cursor)
         self._is_resending = False
 
     def _plan(self, last_sent: Frame, entries: list[FeedEntry], *, more: bool) -> tuple[Frame, ...]:
@@ -231,41 +231,41 @@ class RemoteWriteSender:
         self, last_sent: Frame, frames: tuple[Frame, ...], entries: list[FeedEntry]
     ) -> tuple[list[WriteBatch], ChangedKeys]:
         """Record the frames on disk before anything is sent, then pack them into batches."""
-        if not self._file.position.sending:
-            self._file.mark_sending(frames)
+        if not self._position_file.position.sending:
+            self._position_file.mark_sending(frames)
         return self._packer.pack(last_sent, frames, entries)
 
-    async def _send_all(self, receiver: RemoteWriteClient, batches: list[WriteBatch]) -> None:
+    async def _send_all(self, client: RemoteWriteClient, batches: list[WriteBatch]) -> None:
         """Send the batches, ``shards`` at a time. Each series is in only one batch, so the order does not matter."""
         semaphore = asyncio.Semaphore(self._config.shards)
 
         async def send_limited(batch: WriteBatch) -> None:
             async with semaphore:
-                await self._send(receiver, batch)
+                await self._send(client, batch)
 
         async with asyncio.TaskGroup() as group:
             for batch in batches:
                 group.create_task(send_limited(batch))
 
-    async def _send(self, receiver: RemoteWriteClient, batch: WriteBatch) -> None:
+    async def _send(self, client: RemoteWriteClient, batch: WriteBatch) -> None:
         """Send a batch until it is accepted or rejected. If it is rejected, send each timestamp separately."""
-        if await self._post_with_retries(receiver, batch):
+        if await self._post_with_retries(client, batch):
             return
         by_timestamp = batch.split_by_time()
         for single in by_timestamp:
-            if len(by_timestamp) == 1 or not await self._post_with_retries(receiver, single):
+            if len(by_timestamp) == 1 or not await self._post_with_retries(client, single):
                 self._count_rejected(single)
 
     def _count_rejected(self, batch: WriteBatch) -> None:
         result = "repeated" if self._is_resending else "refused"
         self._metrics.samples.labels(self._config.name, result).inc(batch.samples)
 
-    async def _post_with_retries(self, receiver: RemoteWriteClient, batch: WriteBatch) -> bool:
+    async def _post_with_retries(self, client: RemoteWriteClient, batch: WriteBatch) -> bool:
         """Post until the receiver decides. Return True if the batch was accepted, False if permanently rejected."""
         body = batch.body()
         attempt = 0
         while True:
-            reply = await receiver.post(body)
+            reply = await client.post(body)
             result = classify_status(reply.status)
             self._metrics.requests.labels(self._config.name, result.value).inc()
             self._metrics.up.labels(self._config.name).set(int(result is not SendResult.AGAIN))
@@ -297,4 +297,4 @@ class RemoteWriteSender:
             )
 
     def _entries_behind(self) -> float:
-        return float(max(0, self._writer.status.newest - self._file.position.told.cursor))
+        return float(max(0, self._writer.status.newest - self._position_file.position.told.cursor))

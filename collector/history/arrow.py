@@ -54,10 +54,10 @@ class DimensionCodes:
         self._arrays: dict[str, Ints] = {}
         self.add_series(())
 
-    def add_series(self, names: Iterable[Series]) -> None:
+    def add_series(self, new_series: Iterable[Series]) -> None:
         """Add more series, in order of their ids."""
         self._codes = self._codes or {name: [0] for name in self._values}
-        for series in names:
+        for series in new_series:
             self._count += 1
             at_node = series.vantage is Vantage.SERVER and series.node is not None
             for name in (*DIMENSIONS, "zone"):

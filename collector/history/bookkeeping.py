@@ -14,11 +14,11 @@ from collector.history.writing import ChainPosition, SealedTable
 from collector.ledger import columns
 from collector.ledger.file import read_ledger_name
 
-_NOT_EXPORTED = (
+_SELECT_UNEXPORTED = (
     "SELECT start, version, sealed_at FROM sealed"
     " WHERE NOT EXISTS (SELECT 1 FROM exports WHERE exports.start = sealed.start AND exports.version = sealed.version)"
 )
-_FORGET = (
+_DELETE_EXPORTED = (
     "DELETE FROM sealed WHERE rowid IN (SELECT sealed.rowid FROM sealed JOIN exports USING (start, version)"
     " WHERE sealed.start < ?1 AND sealed.start NOT IN (SELECT start FROM reopened)"
     " AND NOT EXISTS (SELECT 1 FROM running WHERE running.start = sealed.start) ORDER BY sealed.start LIMIT ?2)"
@@ -42,7 +42,7 @@ def find_hour_to_export(
     open_hours = {hour_of(start) for start in _find_open_starts(database)}
     last_sealed_at: dict[int, float] = {}
     for start, _, sealed_at in database.execute(
-        f"{_NOT_EXPORTED} AND start >= ?", (hour_of(int(oldest)) + HOUR_SECONDS,)
+        f"{_SELECT_UNEXPORTED} AND start >= ?", (hour_of(int(oldest)) + HOUR_SECONDS,)
     ):
         hour = hour_of(start)
         last_sealed_at[hour] = max(last_sealed_at.get(hour, 0.0), sealed_at)
@@ -102,7 +102,7 @@ def delete_exported(database: sqlite3.Connection, before: float, limit: int) -> 
 
     Call it within a transaction.
     """
-    return database.execute(_FORGET, (before, limit)).rowcount
+    return database.execute(_DELETE_EXPORTED, (before, limit)).rowcount
 
 
 def record_removal(database: sqlite3.Connection, path: str, at: float) -> None:

@@ -34,7 +34,7 @@ _TABLES = (
     "CREATE TABLE shares (subject TEXT, start INTEGER, digest TEXT, body BLOB NOT NULL, PRIMARY KEY (subject, start, digest)) WITHOUT ROWID",
     f"PRAGMA user_version = {VERSION}",
 )
-_SHARES = msgspec.json.Decoder(list[PartialCounts])
+_COUNTS_DECODER = msgspec.json.Decoder(list[PartialCounts])
 
 
 class HistoryIndex:
@@ -46,21 +46,21 @@ class HistoryIndex:
     def __init__(self, folder: Path) -> None:
         self._path = folder / FILE_NAME
         try:
-            self._writing = _open_database(self._path)
+            self._write_connection = _open_database(self._path)
         except sqlite3.OperationalError:  # locked, disk full or no permission: discarding it would not help
             raise
         except sqlite3.DatabaseError as error:
             logger.warning("%s is made anew from the history: %s", self._path, error)
             self.discard()
-            self._writing = _open_database(self._path)
-        self._reading = _open_database(self._path)
+            self._write_connection = _open_database(self._path)
+        self._read_connection = _open_database(self._path)
         self._write_lock, self._read_lock = threading.Lock(), threading.Lock()
 
     def close(self) -> None:
         """Close both connections."""
         with self._write_lock, self._read_lock:
-            self._writing.close()
-            self._reading.close()
+            self._write_connection.close()
+            self._read_connection.close()
 
     def discard(self) -> None:
         """Delete the index's files, so that it starts empty when it is next opened."""
@@ -72,7 +72,7 @@ class HistoryIndex:
     def manifests(self) -> dict[str, bytes]:
         """Return the cached manifests by path."""
         with self._read_lock:
-            return dict(self._reading.execute("SELECT path, body FROM manifests").fetchall())
+            return dict(self._read_connection.execute("SELECT path, body FROM manifests").fetchall())
 
     def update_manifests(self, new: Mapping[str, bytes], gone: Iterable[str] = ()) -> None:
         """Cache the ``new`` manifests and delete those in ``gone``."""
@@ -85,13 +85,13 @@ class HistoryIndex:
     def files(self) -> set[str]:
         """Return the digests of the manifests whose files are indexed."""
         with self._read_lock:
-            return {digest for (digest,) in self._reading.execute("SELECT digest FROM files")}
+            return {digest for (digest,) in self._read_connection.execute("SELECT digest FROM files")}
 
-    def add_counts(self, manifest: Manifest, shares: Mapping[str, Sequence[PartialCounts]]) -> None:
+    def add_counts(self, manifest: Manifest, counts_by_subject: Mapping[str, Sequence[PartialCounts]]) -> None:
         """Store the partial availability counts of a manifest's files, by subject."""
         rows = (
             (subject, manifest.start, manifest.digest, msgspec.json.encode(counts))
-            for subject, counts in shares.items()
+            for subject, counts in counts_by_subject.items()
         )
         with self._transaction() as database:
             database.executemany("INSERT OR REPLACE INTO shares VALUES (?, ?, ?, ?)", rows)
@@ -111,28 +111,28 @@ class HistoryIndex:
         """
         span = (start, end)
         with self._read_lock:
-            self._reading.execute("BEGIN")  # one snapshot: a concurrent delete affects both queries or neither
+            self._read_connection.execute("BEGIN")  # one snapshot: a concurrent delete affects both queries or neither
             try:
-                files = self._reading.execute(
+                files = self._read_connection.execute(
                     "SELECT digest FROM files WHERE start >= ? AND start < ?", span
                 ).fetchall()
                 query = "SELECT digest, body FROM shares WHERE subject = ? AND start >= ? AND start < ?"
-                rows = self._reading.execute(query, (subject_key(where), *span)).fetchall()
+                rows = self._read_connection.execute(query, (subject_key(where), *span)).fetchall()
             finally:
-                self._reading.execute("COMMIT")
+                self._read_connection.execute("COMMIT")
         empty_by_digest: dict[str, list[PartialCounts]] = {digest: [] for (digest,) in files}
-        return empty_by_digest | {digest: _SHARES.decode(body) for digest, body in rows}
+        return empty_by_digest | {digest: _COUNTS_DECODER.decode(body) for digest, body in rows}
 
     @contextlib.contextmanager
     def _transaction(self) -> Iterator[sqlite3.Connection]:
         with self._write_lock:
-            self._writing.execute("BEGIN IMMEDIATE")
+            self._write_connection.execute("BEGIN IMMEDIATE")
             try:
-                yield self._writing
+                yield self._write_connection
             except BaseException:
-                self._writing.execute("ROLLBACK")
+                self._write_connection.execute("ROLLBACK")
                 raise
-            self._writing.execute("COMMIT")
+            self._write_connection.execute("COMMIT")
 
 
 def _open_database(path: Path) -> sqlite3.Connection:

@@ -293,7 +293,7 @@ class History:
         return by_kind
 
     def _read(
-        self, path: str, columns: Iterable[str] | None, where: Mapping[str, str], wanted: PlannedRead
+        self, path: str, columns: Iterable[str] | None, where: Mapping[str, str], planned_read: PlannedRead
     ) -> pa.Table:
         """Read the wanted rows of a file, skipping row groups that cannot contain any."""
         names = list(columns) if columns is not None else None
@@ -306,15 +306,15 @@ class History:
         for name, value in where.items():
             codes, values = arrow.split_dictionary_column(table[name])
             table = arrow.filter_rows(table, codes == (values.index(value) if value in values else -1))
-        if not wanted.whole and table.num_rows:
-            table = arrow.filter_rows(table, _mask_wanted_rows(table, wanted))
+        if not planned_read.whole and table.num_rows:
+            table = arrow.filter_rows(table, _mask_wanted_rows(table, planned_read))
         return table
 
 
-def _mask_wanted_rows(table: pa.Table, wanted: PlannedRead) -> NDArray[np.bool_]:
+def _mask_wanted_rows(table: pa.Table, planned_read: PlannedRead) -> NDArray[np.bool_]:
     """Return a mask of the rows that belong to a wanted interval at its wanted version."""
-    starts = np.array(sorted(wanted.wanted), dtype=np.int64)
-    versions = np.array([wanted.wanted[start] for start in starts.tolist()], dtype=np.int64)
+    starts = np.array(sorted(planned_read.wanted), dtype=np.int64)
+    versions = np.array([planned_read.wanted[start] for start in starts.tolist()], dtype=np.int64)
     row_starts = arrow.read_starts(table)
     index = np.minimum(np.searchsorted(starts, row_starts), len(starts) - 1)
     mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == arrow.to_numpy(table["version"]))

@@ -70,10 +70,10 @@ class HistoryMaintainer:
         self._history = history
         self._writer = writer
         self._metrics = metrics
-        self._files = HistoryWriter(history.store)
+        self._history_writer = HistoryWriter(history.store)
         self._dimensions = DimensionCodes()
         self._retention_clock = RetentionClock(writer.status.received_at)
-        self._adopted = False
+        self._has_adopted_manifests = False
         self._database: sqlite3.Connection | None = None
         self._problem = ""
 
@@ -103,7 +103,7 @@ class HistoryMaintainer:
         return done
 
     async def _run_next_step(self, at: float) -> bool:
-        if not self._adopted:
+        if not self._has_adopted_manifests:
             await self._adopt_unrecorded_manifests()
         await self._restore_needed_versions(at)
         manifest = await asyncio.to_thread(self._write_next, at)
@@ -136,7 +136,7 @@ class HistoryMaintainer:
         ]
         for manifest in sorted(unrecorded, key=lambda entry: entry.serial):
             await self._record(manifest)
-        self._adopted = True
+        self._has_adopted_manifests = True
         logger.info("the history has %d manifests", len(self._history.catalog.manifests))
 
     async def _record(self, manifest: Manifest) -> None:
@@ -160,7 +160,7 @@ class HistoryMaintainer:
             self._dimensions.add_series(series for _, series in read_series(database, after=len(self._dimensions)))
             sealed = bookkeeping.read_unexported(database, hour)
             number = catalog.next_number(position.ledger, hour, HOUR_SECONDS)
-            manifest = self._files.write_hour(position, hour, number, sealed, self._dimensions, at=at)
+            manifest = self._history_writer.write_hour(position, hour, number, sealed, self._dimensions, at=at)
             logger.info("hour %d is in the history: %d versions, file %d", hour, len(sealed), number)
             return manifest
         day = next((day for day in catalog.days(position.ledger) if catalog.day_is_due(position.ledger, day)), None)
@@ -168,7 +168,9 @@ class HistoryMaintainer:
             return None
         rollups = self._history.build_day_rollups(position.ledger, day)
         number = catalog.next_number(position.ledger, day, DAY_SECONDS)
-        return self._files.write_day(position, day, number, catalog.newest_of_day(position.ledger, day), rollups, at=at)
+        return self._history_writer.write_day(
+            position, day, number, catalog.newest_of_day(position.ledger, day), rollups, at=at
+        )
 
     def _get_read_connection(self) -> sqlite3.Connection:
         if self._database is None:

@@ -125,7 +125,7 @@ class HistoryWriter:
         seconds: int,
         number: int,
         versions: tuple[SealedVersion, ...],
-        parts: list[ManifestFile],
+        files: list[ManifestFile],
         at: float,
     ) -> Manifest:
         manifest = Manifest(
@@ -137,7 +137,7 @@ class HistoryWriter:
             number=number,
             written_at=at,
             versions=versions,
-            parts=tuple(parts),
+            parts=tuple(files),
         ).with_digest()
         self._store.write(path, manifest.encode())
         return manifest

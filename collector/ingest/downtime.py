@@ -41,7 +41,7 @@ class DowntimeReporter:
         self._until = at
         self._since = max(before.until, at - late_seconds + INTERVAL_SECONDS)
         active_since = before.until - ACTIVE_SECONDS
-        self._waiting = (
+        self._unreported_customers = (
             {name for name, last_event in before.customers.items() if last_event >= active_since}
             if before.until < at
             else set()
@@ -52,9 +52,9 @@ class DowntimeReporter:
 
         They are returned only once; call :meth:`requeue` if they cannot be stored.
         """
-        if customer not in self._waiting:
+        if customer not in self._unreported_customers:
             return ()
-        self._waiting.discard(customer)
+        self._unreported_customers.discard(customer)
         if at - self._until > ACTIVE_SECONDS:
             return ()
         starts = range(interval_of(self._since), int(self._until) + 1, INTERVAL_SECONDS)
@@ -62,7 +62,7 @@ class DowntimeReporter:
 
     def requeue(self, customer: str) -> None:
         """Report the downtime again with the customer's next counts, because storing it failed."""
-        self._waiting.add(customer)
+        self._unreported_customers.add(customer)
 
 
 def _make_unobserved(at: int) -> Unobserved:

@@ -33,39 +33,41 @@ _BY_FIELD: dict[str, Any] = {
 }
 
 
-def _make_strict_type(kind: Any, field: str, strict_structs: dict[Any, Any]) -> Any:
+def _make_strict_type(annotation: Any, field: str, strict_structs: dict[Any, Any]) -> Any:
     """Return the strict version of a type: records forbid unknown fields, strings and counts get their limits."""
-    if kind is str or kind is int:
-        return _BY_FIELD.get(field, _SHORT_TEXT if kind is str else int)
-    is_record: bool = dataclasses.is_dataclass(kind) or (isinstance(kind, type) and issubclass(kind, msgspec.Struct))
+    if annotation is str or annotation is int:
+        return _BY_FIELD.get(field, _SHORT_TEXT if annotation is str else int)
+    is_record: bool = dataclasses.is_dataclass(annotation) or (
+        isinstance(annotation, type) and issubclass(annotation, msgspec.Struct)
+    )
     if is_record:
-        return strict_structs.get(kind) or _make_strict_struct(kind, strict_structs)
-    origin, arguments = get_origin(kind), get_args(kind)
+        return strict_structs.get(annotation) or _make_strict_struct(annotation, strict_structs)
+    origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is tuple:
         return types.GenericAlias(tuple, (_make_strict_type(arguments[0], field, strict_structs), ...))
     if origin is dict:
         return types.GenericAlias(dict, (arguments[0], _make_strict_type(arguments[1], field, strict_structs)))
     if origin in (Union, types.UnionType):
         return Union[tuple(_make_strict_type(member, field, strict_structs) for member in arguments)]  # noqa: UP007 (built at run time)
-    return kind
+    return annotation
 
 
-def _make_strict_struct(kind: Any, strict_structs: dict[Any, Any]) -> type[msgspec.Struct]:
-    hints = get_type_hints(kind)
+def _make_strict_struct(record_type: Any, strict_structs: dict[Any, Any]) -> type[msgspec.Struct]:
+    hints = get_type_hints(record_type)
     fields: list[Any] = []
-    for name, required, default in _list_fields(kind):
+    for name, required, default in _list_fields(record_type):
         bounded = _make_strict_type(hints[name], name, strict_structs)
         fields.append((name, bounded) if required else (name, bounded, default))
-    strict_structs[kind] = msgspec.defstruct(
-        kind.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True
+    strict_structs[record_type] = msgspec.defstruct(
+        record_type.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True
     )
-    return strict_structs[kind]  # type: ignore[no-any-return]
+    return strict_structs[record_type]  # type: ignore[no-any-return]
 
 
-def _list_fields(kind: Any) -> list[tuple[str, bool, Any]]:
-    if dataclasses.is_dataclass(kind):
-        return [(f.name, f.default is dataclasses.MISSING, f.default) for f in dataclasses.fields(kind)]
-    return [(f.name, f.required, f.default) for f in msgspec.structs.fields(kind)]
+def _list_fields(record_type: Any) -> list[tuple[str, bool, Any]]:
+    if dataclasses.is_dataclass(record_type):
+        return [(f.name, f.default is dataclasses.MISSING, f.default) for f in dataclasses.fields(record_type)]
+    return [(f.name, f.required, f.default) for f in msgspec.structs.fields(record_type)]
 
 
 _DECODER = msgspec.json.Decoder(_make_strict_struct(Batch, {}))

@@ -160,10 +160,10 @@ def compute_availability(totals: Totals, start: float, end: float) -> list[Avail
     return combine_partial_counts(compute_partial_counts(totals).get(0, ()), start, end)
 
 
-def combine_partial_counts(parts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
+def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
     """Return the availability for each vantage and level, from counts that cover different intervals of the span."""
     by_observer: dict[tuple[Vantage, Level], list[PartialCounts]] = {}
-    for part in parts:
+    for part in partial_counts:
         by_observer.setdefault((part.vantage, part.level), []).append(part)
     intervals = max(0, -(-int(end - interval_of(start)) // INTERVAL_SECONDS))
     return [_build_availability(by_observer[observer], intervals) for observer in sorted(by_observer)]

@@ -72,12 +72,14 @@ def select_in_force(exclusions: Iterable[Exclusion]) -> list[Exclusion]:
     return [record for record in records if record.undoes is None and record.id not in undone]
 
 
-def find_excluded_ids(exclusions: Sequence[Exclusion], start: int, names: Iterable[tuple[int, Series]]) -> list[int]:
+def find_excluded_ids(
+    exclusions: Sequence[Exclusion], start: int, series_with_ids: Iterable[tuple[int, Series]]
+) -> list[int]:
     """Return the ids of the series whose counts are excluded in the interval that begins at ``start``."""
     applicable = [exclusion for exclusion in exclusions if exclusion.touches(start)]
     if not applicable:
         return []
-    return [number for number, series in names if any(exclusion.matches(series) for exclusion in applicable)]
+    return [number for number, series in series_with_ids if any(exclusion.matches(series) for exclusion in applicable)]
 
 
 def flag_excluded(table: Table, ids: Sequence[int]) -> Table:
@@ -101,7 +103,9 @@ def select_excluded_readings(exclusions: Sequence[Exclusion], readings: Sequence
     )
 
 
-def diff_excluded(start: int, table: Table, ids: Sequence[int], names: Callable[[int], Series]) -> Iterator[Reading]:
+def diff_excluded(
+    start: int, table: Table, ids: Sequence[int], get_series: Callable[[int], Series]
+) -> Iterator[Reading]:
     """Yield the change in excluded counts if exactly the series ``ids`` of ``table`` are excluded.
 
     Counts are positive where newly excluded and negative where no longer excluded. ``start`` is the table's interval.
@@ -110,9 +114,9 @@ def diff_excluded(start: int, table: Table, ids: Sequence[int], names: Callable[
     was_excluded, is_excluded = trusted[1] & EXCLUDED > 0, np.isin(trusted[0], np.array(ids, dtype=np.int64))
     for sign, changed in ((1, is_excluded & ~was_excluded), (-1, was_excluded & ~is_excluded)):
         for number, _, *row_counts in trusted[:, changed].T.tolist():
-            if _is_canary_attempt(names(number)):
+            if _is_canary_attempt(get_series(number)):
                 counts = {outcome: sign * count for outcome, count in counts_of(tuple(row_counts)).items()}
-                yield Reading(series=names(number), at=start, counts=counts)
+                yield Reading(series=get_series(number), at=start, counts=counts)
 
 
 def _is_canary_attempt(series: Series) -> bool:

@@ -69,7 +69,7 @@ class Housekeeper:
         self._writer = writer
         self._metrics = metrics
         self._clock = clock
-        self._age = RetentionClock(writer.status.received_at)
+        self._retention_clock = RetentionClock(writer.status.received_at)
         self._resealed_at = 0.0
         self._gaps_since: int | None = 0
         """The earliest interval that may have a missing neighbour; None if there are no gaps."""
@@ -89,7 +89,9 @@ class Housekeeper:
         if not self._writer.status.healthy:
             await self._writer.retry_storage()
         await self._seal(at)
-        await self._writer.work(partial(delete_expired, config=self._config, at=self._age.now(at, time.monotonic())))
+        await self._writer.work(
+            partial(delete_expired, config=self._config, at=self._retention_clock.now(at, time.monotonic()))
+        )
 
     async def _seal(self, at: float) -> None:
         """Seal the due intervals one at a time, so that batches are written in between."""

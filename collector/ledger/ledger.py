@@ -87,11 +87,11 @@ class Ledger:
         self.newest: int = max(newest[0] if newest else 0, used[0] if used else 0)
         self.received_at: float = newest[1] if newest else 0.0
         (self.name,) = query("SELECT name FROM identity").fetchone()
-        self.names = SeriesRegistry(self._database)
-        self.sealing = Sealer(self._database, self.names)
-        self._senders: dict[tuple[str, str], Ranges] = {}
+        self.series_registry = SeriesRegistry(self._database)
+        self.sealer = Sealer(self._database, self.series_registry)
+        self._sequences_by_sender: dict[tuple[str, str], Ranges] = {}
         rows = query("SELECT host, id, since, max(until), recused, reasons FROM health_spans GROUP BY host")
-        self._health: dict[str, HealthSpanRow] = {row[0]: _parse_span(row[1:]) for row in rows}
+        self._newest_health_span: dict[str, HealthSpanRow] = {row[0]: _parse_span(row[1:]) for row in rows}
 
     def check_writable(self) -> None:
         """Commit a 64 KiB row and delete it again; raises ``sqlite3.Error`` if there is no space for it."""
@@ -138,7 +138,7 @@ class Ledger:
 
     def _accept(self, batch: Batch, decision: Accepted, at: float) -> Stored:
         sender = (batch.host, batch.boot)
-        self._senders[sender] = decision.seen
+        self._sequences_by_sender[sender] = decision.seen
         row = (*sender, json.dumps(decision.seen), at)
         self._database.execute("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", row)
         recused = self._record_health(batch, at)
@@ -148,17 +148,19 @@ class Ledger:
         return Stored(cursor)
 
     def _get_seen_sequences(self, sender: tuple[str, str]) -> Ranges:
-        if sender not in self._senders:
+        if sender not in self._sequences_by_sender:
             row = self._database.execute("SELECT seen FROM senders WHERE host = ? AND boot = ?", sender).fetchone()
-            self._senders[sender] = tuple((first, last) for first, last in json.loads(row[0])) if row else ()
-        return self._senders[sender]
+            self._sequences_by_sender[sender] = (
+                tuple((first, last) for first, last in json.loads(row[0])) if row else ()
+            )
+        return self._sequences_by_sender[sender]
 
     def _append(self, submission: Submission, at: float, *, recused: bool) -> int:
         """Append the feed entry and add the submission's counts; return the entry's cursor."""
-        excluded = () if recused else self.sealing.select_excluded(submission.readings)
+        excluded = () if recused else self.sealer.select_excluded(submission.readings)
         self._append_feed_entry(submission, at, excluded)
         rows = [
-            (key.start, self.names.intern(key.series), int(recused), *counts)
+            (key.start, self.series_registry.intern(key.series), int(recused), *counts)
             for key, counts in collect(submission.readings, recused=recused).items()
         ]
         self._database.executemany(schema.ADD_RUNNING, rows)
@@ -181,7 +183,7 @@ class Ledger:
 
         Without a report, the host's previous one holds for a minute.
         """
-        newest = self._health.get(batch.host)
+        newest = self._newest_health_span.get(batch.host)
         health = batch.health
         if health is None:
             return newest is not None and newest.recused and at <= newest.until + GAP_SECONDS
@@ -189,7 +191,7 @@ class Ledger:
         if span is not None:
             span = self._write_span(span, batch)
             if newest is None or span.until >= newest.until:
-                self._health[batch.host] = span
+                self._newest_health_span[batch.host] = span
         return health.recused
 
     def _write_span(self, span: HealthSpanRow, batch: Batch) -> HealthSpanRow:
@@ -252,16 +254,16 @@ class Ledger:
         If ``reopened`` is true, sealed intervals that have received late data get a new version too. At most ``limit``
         intervals are sealed, each in its own transaction, so that incoming batches do not wait long.
         """
-        due = self.sealing.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)[:limit]
+        due = self.sealer.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)[:limit]
         for start, version, cause in due:
             with self.transaction():
-                self._publish_exclusion_changes(self.sealing.seal(start, version, at, cause), at)
+                self._publish_exclusion_changes(self.sealer.seal(start, version, at, cause), at)
         return [(start, version) for start, version, _ in due]
 
     def fill_gaps(self, *, since: int, at: float, limit: int = 500) -> int:
         """Seal as empty the intervals from ``since`` on that lie between others and got no data; return how many."""
         with self.transaction():
-            return self.sealing.fill_gaps(since, at, limit)
+            return self.sealer.fill_gaps(since, at, limit)
 
     def exclude(self, statement: Exclusion) -> int:
         """Store an exclusion or its undoing, reopen the intervals that it touches, and return its id.
@@ -269,19 +271,19 @@ class Ledger:
         Raises ValueError if it undoes an exclusion that is not in force.
         """
         with self.transaction():
-            exclusion_id, changes = self.sealing.exclude(statement)
+            exclusion_id, changes = self.sealer.exclude(statement)
             self._publish_exclusion_changes(changes, statement.made_at)
             return exclusion_id
 
     def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return each ``(start, version)`` that exists only in the history and is needed to build a new version."""
-        return self.sealing.find_versions_to_restore()
+        return self.sealer.find_versions_to_restore()
 
     def restore(self, start: int, version: int, names: Sequence[Series], table: Table, *, at: float) -> None:
         """Copy a version back from the Parquet history. ``table``'s first column is an index into ``names``."""
         with self.transaction():
-            series_ids = np.array(self.names.intern_all(names), dtype=np.int64)
-            self.sealing.insert_version(start, version, at, RESTORED, columns.sum_tables([renumber(table, series_ids)]))
+            series_ids = np.array(self.series_registry.intern_all(names), dtype=np.int64)
+            self.sealer.insert_version(start, version, at, RESTORED, columns.sum_tables([renumber(table, series_ids)]))
 
 
 def renumber(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:

@@ -20,11 +20,11 @@ class RetentionClock:
         self._trusted = newest
         self._jumped_at: float | None = None
 
-    def now(self, clock: float, running: float) -> float:
+    def now(self, wall_time: float, monotonic_time: float) -> float:
         """Return the time to use for retention: the wall time or, just after a jump, the last trusted time."""
-        if self._trusted and clock > self._trusted + JUMP_SECONDS:
-            self._jumped_at = running if self._jumped_at is None else self._jumped_at
-            if running - self._jumped_at < TRUST_AFTER_SECONDS:
+        if self._trusted and wall_time > self._trusted + JUMP_SECONDS:
+            self._jumped_at = monotonic_time if self._jumped_at is None else self._jumped_at
+            if monotonic_time - self._jumped_at < TRUST_AFTER_SECONDS:
                 return self._trusted
-        self._trusted, self._jumped_at = clock, None
-        return clock
+        self._trusted, self._jumped_at = wall_time, None
+        return wall_time

@@ -67,10 +67,10 @@ class SeriesGrouping:
         self.names: list[Series] = []
         """The series that represents each group, indexed by group number."""
 
-    def update(self, names: Mapping[int, Series]) -> None:
+    def update(self, series_by_id: Mapping[int, Series]) -> None:
         """Assign groups to the series that are new since the last call."""
-        for number in range(len(self._group_of), len(names) + 1):
-            group = reduce_series(names[number], self._by)
+        for number in range(len(self._group_of), len(series_by_id) + 1):
+            group = reduce_series(series_by_id[number], self._by)
             if group not in self._numbers:
                 self._numbers[group] = len(self.names)
                 self.names.append(group)

@@ -31,7 +31,9 @@ from fivenines_core.wire.series import Reading
 FIRST, LATE, EMPTY, EXCLUSION, RESTORED = "first", "late", "empty", "exclusion", "restored"
 """The causes for which a version is created."""
 
-_KNOWN = "SELECT start, version FROM sealed WHERE start = ?1 UNION SELECT start, version FROM exports WHERE start = ?1"
+_SELECT_VERSIONS = (
+    "SELECT start, version FROM sealed WHERE start = ?1 UNION SELECT start, version FROM exports WHERE start = ?1"
+)
 _SEALED = "SELECT start FROM sealed WHERE start {0} UNION SELECT start FROM exports WHERE start {0}"
 _GAPS = (
     f"SELECT start, next FROM (SELECT start, lead(start) OVER (ORDER BY start) AS next FROM ({_SEALED.format('>= ?1')}))"  # noqa: S608
@@ -42,9 +44,9 @@ _GAPS = (
 class Sealer:
     """The sealing and exclusion logic of :class:`collector.ledger.ledger.Ledger`. Call its methods in a transaction."""
 
-    def __init__(self, database: sqlite3.Connection, names: SeriesRegistry) -> None:
-        self._query = database.execute
-        self._names = names
+    def __init__(self, database: sqlite3.Connection, series_registry: SeriesRegistry) -> None:
+        self._execute = database.execute
+        self._series_registry = series_registry
         self._exclusions = select_in_force(read_exclusions(database))
 
     def find_due(self, latest: float, *, reopened: bool) -> list[tuple[int, int, str]]:
@@ -54,7 +56,7 @@ class Sealer:
         (:meth:`find_versions_to_restore`).
         """
         late = dict.fromkeys(self._find_unsealed_starts(latest), LATE)
-        reopened_rows = self._query("SELECT start, cause FROM reopened WHERE start <= ?", (latest,)).fetchall()
+        reopened_rows = self._execute("SELECT start, cause FROM reopened WHERE start <= ?", (latest,)).fetchall()
         due = []
         for start, cause in sorted({**dict(reopened_rows), **late}.items()):
             version = self.newest_version(start) + 1
@@ -70,7 +72,7 @@ class Sealer:
         after = -1
         while True:
             query = "SELECT min(start) FROM running WHERE start > ? AND start <= ?"
-            (start,) = self._query(query, (after, latest)).fetchone()
+            (start,) = self._execute(query, (after, latest)).fetchone()
             if start is None:
                 return starts
             starts.append(start)
@@ -78,7 +80,7 @@ class Sealer:
 
     def newest_version(self, start: int) -> int:
         """Return the interval's newest version in the file or the history; 0 if there is none."""
-        return max((version for _, version in self._query(_KNOWN, (start,))), default=0)
+        return max((version for _, version in self._execute(_SELECT_VERSIONS, (start,))), default=0)
 
     def seal(self, start: int, version: int, at: float, cause: str) -> list[Reading]:
         """Write ``version``: the previous version plus the counts received since, with excluded rows flagged.
@@ -92,11 +94,11 @@ class Sealer:
         ids = self._find_excluded_ids(start, table, self._exclusions)
         self.insert_version(start, version, at, cause, flag_excluded(table, ids))
         for sql_table in ("running", "reopened"):
-            self._query(f"DELETE FROM {sql_table} WHERE start = ?", (start,))  # noqa: S608
-        return list(diff_excluded(start, before, ids, self._names.get))
+            self._execute(f"DELETE FROM {sql_table} WHERE start = ?", (start,))  # noqa: S608
+        return list(diff_excluded(start, before, ids, self._series_registry.get))
 
     def _find_excluded_ids(self, start: int, table: Table, exclusions: Sequence[Exclusion]) -> list[int]:
-        return find_excluded_ids(exclusions, start, self._names.select(np.unique(table[0]).tolist()))
+        return find_excluded_ids(exclusions, start, self._series_registry.select(np.unique(table[0]).tolist()))
 
     def select_excluded(self, readings: Sequence[Reading]) -> tuple[Reading, ...]:
         """Return the newly received readings that fall under an exclusion."""
@@ -104,22 +106,22 @@ class Sealer:
 
     def insert_version(self, start: int, version: int, at: float, cause: str, table: Table) -> None:
         """Insert a sealed version together with its summary."""
-        summary = columns.regroup(table, self._names.map_to_summary_ids())
+        summary = columns.regroup(table, self._series_registry.map_to_summary_ids())
         row = (start, version, at, columns.pack_table(summary), columns.pack_table(table), cause)
-        self._query("INSERT INTO sealed VALUES (?, ?, ?, ?, ?, ?)", row)
+        self._execute("INSERT INTO sealed VALUES (?, ?, ?, ?, ?, ?)", row)
 
-    def _read_bodies(self, start: int, before: int) -> list[bytes]:
-        sealed = self._query("SELECT body FROM sealed WHERE start = ? AND version = ?", (start, before)).fetchall()
-        assert sealed or not before, "restored first"
+    def _read_bodies(self, start: int, version: int) -> list[bytes]:
+        sealed = self._execute("SELECT body FROM sealed WHERE start = ? AND version = ?", (start, version)).fetchall()
+        assert sealed or not version, "restored first"
         return [body for (body,) in sealed]
 
     def _read_running(self, start: int) -> Table:
-        rows = self._query("SELECT * FROM running WHERE start = ?", (start,)).fetchall()
+        rows = self._execute("SELECT * FROM running WHERE start = ?", (start,)).fetchall()
         return np.array([row[1:] for row in rows], dtype=np.int64).reshape(-1, columns.COLUMNS).T
 
     def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return ``(start, version)`` of intervals that need a new version but whose newest is only in the history."""
-        reopened = {start for (start,) in self._query("SELECT start FROM reopened").fetchall()}
+        reopened = {start for (start,) in self._execute("SELECT start FROM reopened").fetchall()}
         newest = [
             (start, self.newest_version(start)) for start in sorted(reopened.union(self._find_unsealed_starts(2.0**62)))
         ]
@@ -127,16 +129,16 @@ class Sealer:
 
     def _is_stored_locally(self, start: int, version: int) -> bool:
         query = "SELECT 1 FROM sealed WHERE start = ? AND version = ?"
-        return self._query(query, (start, version)).fetchone() is not None
+        return self._execute(query, (start, version)).fetchone() is not None
 
     def fill_gaps(self, since: int, at: float, limit: int) -> int:
         """Seal as empty the missing intervals around those sealed at or after ``since``; return how many.
 
         This records explicitly that no data arrived for an interval, so that it does not look lost.
         """
-        (before,) = self._query(f"SELECT max(start) FROM ({_SEALED.format('< ?1')})", (since,)).fetchone()  # noqa: S608
+        (before,) = self._execute(f"SELECT max(start) FROM ({_SEALED.format('< ?1')})", (since,)).fetchone()  # noqa: S608
         filled = 0
-        for start, following in self._query(_GAPS, (since if before is None else before,)).fetchall():
+        for start, following in self._execute(_GAPS, (since if before is None else before,)).fetchall():
             for missing in range(start + INTERVAL_SECONDS, following, INTERVAL_SECONDS):
                 if filled == limit:
                     return filled
@@ -146,7 +148,7 @@ class Sealer:
         return filled
 
     def _has_running_counts(self, start: int) -> bool:
-        return self._query("SELECT 1 FROM running WHERE start = ? LIMIT 1", (start,)).fetchone() is not None
+        return self._execute("SELECT 1 FROM running WHERE start = ? LIMIT 1", (start,)).fetchone() is not None
 
     def exclude(self, statement: Exclusion) -> tuple[int, list[Reading]]:
         """Store an exclusion, or a record that undoes one, and mark the sealed intervals it overlaps for resealing.
@@ -167,16 +169,16 @@ class Sealer:
             statement.made_at,
             statement.undoes,
         )
-        exclusion_id = self._query("INSERT INTO exclusions VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", row).lastrowid
+        exclusion_id = self._execute("INSERT INTO exclusions VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", row).lastrowid
         assert exclusion_id is not None
-        self._query(
+        self._execute(
             "INSERT OR REPLACE INTO reopened SELECT start, ? FROM (SELECT start FROM sealed WHERE start BETWEEN ?2 AND ?3"
             " UNION SELECT start FROM exports WHERE start BETWEEN ?2 AND ?3)",
             (f"{EXCLUSION} {exclusion_id}", statement.first, statement.last),
         )
         before = self._exclusions
         self._exclusions = select_in_force(
-            _parse_exclusions(self._query("SELECT * FROM exclusions ORDER BY id").fetchall())
+            _parse_exclusions(self._execute("SELECT * FROM exclusions ORDER BY id").fetchall())
         )
         changes: list[Reading] = []
         for start in self._find_unsealed_starts(statement.last):
@@ -184,7 +186,7 @@ class Sealer:
                 table = self._read_running(start)
                 table = flag_excluded(table, self._find_excluded_ids(start, table, before))
                 changes += diff_excluded(
-                    start, table, self._find_excluded_ids(start, table, self._exclusions), self._names.get
+                    start, table, self._find_excluded_ids(start, table, self._exclusions), self._series_registry.get
                 )
         return exclusion_id, changes
 

@@ -25,25 +25,25 @@ class TotalGrouping:
 
     def __init__(self, kind: str) -> None:
         self._kind = kind
-        self._numbers: dict[TotalKey, int] = {}
-        self._codes: list[int] = [0]
-        self._array = np.zeros(1, dtype=np.int64)
+        self._group_numbers: dict[TotalKey, int] = {}
+        self._group_by_series_id: list[int] = [0]
+        self._group_array = np.zeros(1, dtype=np.int64)
 
-    def update(self, names: Mapping[int, Series]) -> None:
+    def update(self, series_by_id: Mapping[int, Series]) -> None:
         """Assign groups to the series that are new since the last call."""
-        for number in range(len(self._codes), len(names) + 1):
-            key = key_of(self._kind, names[number])
-            self._codes.append(self._numbers.setdefault(key, len(self._numbers)))
+        for number in range(len(self._group_by_series_id), len(series_by_id) + 1):
+            key = key_of(self._kind, series_by_id[number])
+            self._group_by_series_id.append(self._group_numbers.setdefault(key, len(self._group_numbers)))
 
     def codes(self) -> NDArray[np.int64]:
         """Return the group number of each series, indexed by series id."""
-        if len(self._array) != len(self._codes):
-            self._array = np.array(self._codes, dtype=np.int64)
-        return self._array
+        if len(self._group_array) != len(self._group_by_series_id):
+            self._group_array = np.array(self._group_by_series_id, dtype=np.int64)
+        return self._group_array
 
     def find_series_ids(self, where: Mapping[str, str]) -> list[int]:
         """Return the ids of the series whose group matches ``where``."""
-        matches = [all(getattr(key, name) == value for name, value in where.items()) for key in self._numbers]
+        matches = [all(getattr(key, name) == value for name, value in where.items()) for key in self._group_numbers]
         if not any(matches):
             return []
         ids: list[int] = (np.flatnonzero(np.array(matches)[self.codes()[1:]]) + 1).tolist()
@@ -59,7 +59,7 @@ class TotalGrouping:
         starts = np.repeat(np.array([start for start, _, _ in tables], dtype=np.int64), row_counts)
         versions = np.repeat(np.array([version for _, version, _ in tables], dtype=np.int64), row_counts)
         distinct, key = np.unique(combined[0] * FLAGS + combined[1], return_inverse=True)
-        unflagged_keys = list(self._numbers)
+        unflagged_keys = list(self._group_numbers)
         keys = tuple(
             replace(unflagged_keys[number // FLAGS], recused=bool(number & RECUSED), excluded=bool(number & EXCLUDED))
             for number in distinct.tolist()

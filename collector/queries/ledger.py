@@ -59,9 +59,9 @@ class LedgerReader:
     def __init__(self, folder: Path, history: "History | None" = None) -> None:
         self._path = database_path(folder)
         self._history = history
-        self._sums: dict[tuple[str, int, int], tuple[int, Table]] = {}
+        self._sum_cache: dict[tuple[str, int, int], tuple[int, Table]] = {}
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
-        self._local = threading.local()
+        self._thread_local = threading.local()
         self._connections: list[sqlite3.Connection] = []
         self._feed_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-feed")
         self._query_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-query")
@@ -148,12 +148,14 @@ class LedgerReader:
         return await asyncio.get_running_loop().run_in_executor(threads, lambda: work(self._get_connection()))
 
     def _get_connection(self) -> sqlite3.Connection:
-        if not hasattr(self._local, "connection"):
+        if not hasattr(self._thread_local, "connection"):
             uri = f"{self._path.absolute().as_uri()}?mode=ro"
-            self._local.connection = sqlite3.connect(uri, uri=True, isolation_level=None, check_same_thread=False)
-            self._local.connection.execute("PRAGMA busy_timeout = 5000")
-            self._connections.append(self._local.connection)
-        connection: sqlite3.Connection = self._local.connection
+            self._thread_local.connection = sqlite3.connect(
+                uri, uri=True, isolation_level=None, check_same_thread=False
+            )
+            self._thread_local.connection.execute("PRAGMA busy_timeout = 5000")
+            self._connections.append(self._thread_local.connection)
+        connection: sqlite3.Connection = self._thread_local.connection
         return connection
 
     # --- intervals, on the query thread -----------------------------------------------------------------------------------
@@ -340,15 +342,15 @@ class LedgerReader:
         """Sum one interval by the groups of ``kind``. If it is not sealed yet, ``only`` limits the series read."""
         newest = database.execute(_NEWEST, (start, start + 1, 2**31 if max_version is None else max_version)).fetchone()
         key = (kind, start, newest[1] if newest else 0)
-        if key in self._sums:
-            return self._sums[key]
+        if key in self._sum_cache:
+            return self._sum_cache[key]
         version, table = self._read_with_exclusions(database, start, max_version, summary=True, only=only)
         self._total_groupings[kind].update(self._series)
         summed = (version, columns.regroup(table, self._total_groupings[kind].codes()))
         if version:
-            if len(self._sums) >= CACHED_SUMS_MAX:
-                self._sums.pop(next(iter(self._sums)))
-            self._sums[kind, start, version] = summed
+            if len(self._sum_cache) >= CACHED_SUMS_MAX:
+                self._sum_cache.pop(next(iter(self._sum_cache)))
+            self._sum_cache[kind, start, version] = summed
         return summed
 
     def _read_with_exclusions(

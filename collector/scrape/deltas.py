@@ -57,7 +57,7 @@ def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:
     """
     if before.starts and now.starts:
         return before.starts != now.starts
-    if before.life != now.life:
+    if before.identity_lines != now.identity_lines:
         return True
     value_pairs = [
         (value, now.counters[name]) for name, value in before.counters.items() if value > 0 and name in now.counters
@@ -111,17 +111,17 @@ class ScrapeGaps:
     """Counts failed scrapes by target, interval and reason, and keeps them until they are stored in the ledger."""
 
     def __init__(self) -> None:
-        self._missed: dict[tuple[str, str, int, str], int] = {}
+        self._failed_scrapes: dict[tuple[str, str, int, str], int] = {}
 
     def record(self, target: ScrapeTarget, problem: str, at: float) -> None:
         """Count one scheduled scrape that gave no usable data."""
         key = (target.zone, target.name, interval_of(at), f"scrape_{problem}")
-        self._missed[key] = self._missed.get(key, 0) + 1
+        self._failed_scrapes[key] = self._failed_scrapes.get(key, 0) + 1
 
     def pending(self) -> list[tuple[str, tuple[Unobserved, ...]]]:
         """Return the failed scrapes that are not stored yet, by zone."""
         by_zone: dict[str, list[Unobserved]] = {}
-        for (zone, name, start, reason), count in self._missed.items():
+        for (zone, name, start, reason), count in self._failed_scrapes.items():
             by_zone.setdefault(zone, []).append(
                 Unobserved(
                     endpoint=name,
@@ -138,6 +138,6 @@ class ScrapeGaps:
         """Subtract counts that have been stored. Failures recorded in the meantime stay pending."""
         for gap in unobserved:
             key = (zone, gap.endpoint, gap.at, gap.reason)
-            self._missed[key] -= gap.count
-            if not self._missed[key]:
-                del self._missed[key]
+            self._failed_scrapes[key] -= gap.count
+            if not self._failed_scrapes[key]:
+                del self._failed_scrapes[key]

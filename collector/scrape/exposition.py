@@ -34,19 +34,19 @@ class ScrapedPage:
     and build-info lines, which change with a restart. ``gauges`` holds the :data:`DURABILITY_GAUGES`, by name.
     """
 
-    life: tuple[str, ...] = ()
+    identity_lines: tuple[str, ...] = ()
     counters: dict[str, float] = field(default_factory=dict)
     gauges: dict[str, float] = field(default_factory=dict)
 
     @property
     def starts(self) -> tuple[str, ...]:
         """The page's process start-time lines, if any. If they are unchanged, there was certainly no restart."""
-        return tuple(line for line in self.life if line.startswith(_START))
+        return tuple(line for line in self.identity_lines if line.startswith(_START))
 
     @property
     def version(self) -> str | None:
         """The software version in the page's build info, or None."""
-        build = next((line for line in self.life if line.startswith(_BUILD)), None)
+        build = next((line for line in self.identity_lines if line.startswith(_BUILD)), None)
         return None if build is None else version_text(labels_of(build).get("version", "")) or None
 
 

@@ -42,19 +42,19 @@ class ServiceComponents:
         number = f"more than {PARTS_MAX}" if self.overflowed else str(len(self._known))
         return f"{number} {self._label}{'' if number == '1' else 's'}"
 
-    def _admit(self, part: str) -> str:
+    def _admit(self, component: str) -> str:
         """Register the component and return its name. Return ``OTHER`` if the name is invalid or the limit is reached."""
-        if part in self._known:
-            return part
-        if not part or not part.isprintable() or len(self._service) + 1 + len(part) > TEXT_LENGTH_MAX:
+        if component in self._known:
+            return component
+        if not component or not component.isprintable() or len(self._service) + 1 + len(component) > TEXT_LENGTH_MAX:
             return OTHER
         if len(self._known) >= PARTS_MAX:
             self.overflowed += 1
             return OTHER
-        self._known.add(part)
-        return part
+        self._known.add(component)
+        return component
 
 
-def _normalize_route(part: str) -> str:
+def _normalize_route(route: str) -> str:
     """Strip a route's leading slash, unless the route is just ``/``."""
-    return part.removeprefix("/") or part
+    return route.removeprefix("/") or route

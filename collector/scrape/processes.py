@@ -49,14 +49,14 @@ class _ProcessBaseline(NamedTuple):
 
     page: ScrapedPage
     counted_at: float
-    heard_at: float
+    scraped_at: float
 
 
 class ProcessTracker:
     """The baselines of all known processes behind one target."""
 
     def __init__(self) -> None:
-        self._known: dict[str, _ProcessBaseline] = {}
+        self._baselines: dict[str, _ProcessBaseline] = {}
         self._last_scrape_at = inf
 
     def increases(self, processes: Iterable[ProcessSnapshot]) -> Counter[str]:
@@ -69,16 +69,16 @@ class ProcessTracker:
     def commit(self, processes: Iterable[ProcessSnapshot], at: float) -> None:
         """Make these snapshots the baselines for the next scrape, once their increases are stored."""
         for process in filter(self._is_newer, processes):
-            baseline = self._known.get(process.name)
+            baseline = self._baselines.get(process.name)
             page = deltas.next_baseline(baseline.page if baseline else None, process.page)
-            self._known[process.name] = _ProcessBaseline(page, process.counted_at, at)
+            self._baselines[process.name] = _ProcessBaseline(page, process.counted_at, at)
         cutoff = at - FORGET_AFTER_SECONDS
-        self._known = {name: baseline for name, baseline in self._known.items() if baseline.heard_at > cutoff}
+        self._baselines = {name: baseline for name, baseline in self._baselines.items() if baseline.scraped_at > cutoff}
         self._last_scrape_at = at
 
     def _is_newer(self, process: ProcessSnapshot) -> bool:
         """Return False if Prometheus has no newer sample of the process. A directly scraped page is always newer."""
-        baseline = self._known.get(process.name)
+        baseline = self._baselines.get(process.name)
         return (
             baseline is None
             or not process.counted_at
@@ -92,7 +92,7 @@ class ProcessTracker:
         If a known process has none of its previous counters, a label was added to them all. Their values are then not
         new requests, so None is returned.
         """
-        baseline = self._known.get(process.name)
+        baseline = self._baselines.get(process.name)
         if baseline is None:
             return ScrapedPage() if process.started_at > self._last_scrape_at else None
         is_renamed = baseline.page.counters and baseline.page.counters.keys().isdisjoint(process.page.counters)

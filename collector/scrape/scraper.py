@@ -48,13 +48,13 @@ class Scraper:
         session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession,
     ) -> None:
         """Create the scraper. ``session`` is the factory for its HTTP session."""
-        self._session = session
+        self._session_factory = session
         self._config = config
         self._writer = writer
         self._metrics = metrics
         self._clock = clock
         self._states: dict[str, TargetState] = {}
-        self._dates: dict[str, tuple[str, float]] = {}
+        self._date_headers: dict[str, tuple[str, float]] = {}
         """Each target's last Date header, and the time at which it first had that value."""
         self._gaps = ScrapeGaps()
         components_per_service = [ServiceComponents(counters) for counters in config.service_counters]
@@ -83,7 +83,7 @@ class Scraper:
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
         connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=60)
         async with (
-            self._session(timeout=timeout, connector=connector, auto_decompress=False) as session,
+            self._session_factory(timeout=timeout, connector=connector, auto_decompress=False) as session,
             asyncio.TaskGroup() as group,
         ):
             for i, server in enumerate(self._servers):
@@ -120,7 +120,7 @@ class Scraper:
                 if changed:
                     self._states.pop(target.name)  # so that the next scrape reports the change again
                 return
-        result.keep()
+        result.commit()
 
     async def _fetch_and_parse(
         self, server: ScrapedServer, session: aiohttp.ClientSession
@@ -139,9 +139,9 @@ class Scraper:
 
     def _is_frozen(self, name: str, date: str, at: float) -> bool:
         """Return True if the target's Date header has not changed for ``FROZEN_SECONDS``, so its page is stale."""
-        if date != self._dates.get(name, ("", 0.0))[0]:
-            self._dates[name] = (date, at)
-        return bool(date) and at - self._dates[name][1] > FROZEN_SECONDS
+        if date != self._date_headers.get(name, ("", 0.0))[0]:
+            self._date_headers[name] = (date, at)
+        return bool(date) and at - self._date_headers[name][1] > FROZEN_SECONDS
 
     def _update_state(self, target: ScrapeTarget, result: ScrapeResult, at: float) -> tuple[TargetState, ...]:
         """Record the target's state, and return it if it changed. Changed gauges alone wait for the periodic report."""

@@ -24,7 +24,7 @@ class ScrapeResult:
     skipped: int = 0
     problem: str = ""
     detail: str = ""
-    keep: Callable[[], None] = lambda: None
+    commit: Callable[[], None] = lambda: None
 
 
 class ScrapedServer(Protocol):

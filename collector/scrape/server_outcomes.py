@@ -49,7 +49,7 @@ class ServerOutcomeJoiner:
         session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession,
     ) -> None:
         """Create the joiner. ``session`` is the factory for the HTTP session that queries routers."""
-        self._session = session
+        self._session_factory = session
         self._lookup_urls = {
             target.name: target.url.rpartition("/")[0] + "/requests"
             for target in config.scrape
@@ -77,7 +77,7 @@ class ServerOutcomeJoiner:
         if not self._lookup_urls:
             return
         timeout = aiohttp.ClientTimeout(total=self._timeout_seconds)
-        async with self._session(timeout=timeout, auto_decompress=False) as session:
+        async with self._session_factory(timeout=timeout, auto_decompress=False) as session:
             while True:
                 await asyncio.sleep(1.0)
                 now = time.monotonic()

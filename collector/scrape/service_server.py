@@ -31,13 +31,16 @@ class ServiceServer:
         self,
         counters: ServiceCounters,
         target: ScrapeTarget,
-        parts: ServiceComponents,
+        components: ServiceComponents,
         replica_labels: Collection[str] = (),
     ) -> None:
         self.target = target
-        self._counters, self._parts, self._replica_labels = counters, parts, replica_labels
-        self._name, self._total_matchers = parse_selector(counters.total)
-        self._bad, self._excluded = parse_matchers(counters.bad), parse_matchers(counters.excluded or "")
+        self._config, self._components, self._replica_labels = counters, components, replica_labels
+        self._counter_name, self._total_matchers = parse_selector(counters.total)
+        self._bad_matchers, self._excluded_matchers = (
+            parse_matchers(counters.bad),
+            parse_matchers(counters.excluded or ""),
+        )
         self._unit_ms = 1.0 if (counters.duration or "").endswith(("_milliseconds", "_ms")) else 1000.0
         self._processes = ProcessTracker()
         self._versions = VersionLimiter()
@@ -45,9 +48,13 @@ class ServiceServer:
     @property
     def url(self) -> str:
         """The URL of the metrics page, or of the Prometheus query."""
-        if self._counters.source == "prometheus":
+        if self._config.source == "prometheus":
             return prometheus_query.query_url(
-                self.target.url, self._name, self._total_matchers, self._counters.duration, self._counters.build_info
+                self.target.url,
+                self._counter_name,
+                self._total_matchers,
+                self._config.duration,
+                self._config.build_info,
             )
         return self.target.url
 
@@ -61,20 +68,20 @@ class ServiceServer:
         processes = self._parse_processes(text)
         commit = partial(self._processes.commit, processes, at)
         samples = [sample for process in processes for sample in process.counters]
-        if not samples and not metrics_page.is_idle(text, self._name):
-            return ScrapeResult(problem="no_such_counter", detail=self._counters.total, keep=commit)
+        if not samples and not metrics_page.is_idle(text, self._counter_name):
+            return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
         if samples and (missing := self._missing_labels(samples)):
-            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), keep=commit)
+            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         readings: list[Reading] = []
         for version, increases in self._increases_by_version(processes, at).items():
             readings += deltas.to_readings(
                 self._counts_by_series(increases, version), at, self._latencies(increases, version)
             )
-        return ScrapeResult(readings=tuple(readings), keep=commit)
+        return ScrapeResult(readings=tuple(readings), commit=commit)
 
     def _increases_by_version(self, processes: list[ProcessSnapshot], at: float) -> Mapping[str | None, Counter[str]]:
         """Return the counters' increases, grouped by software version."""
-        build_info, label = self._counters.build_info, self._counters.version_label
+        build_info, label = self._config.build_info, self._config.version_label
         if not build_info and not label:
             return {None: self._processes.increases(processes)}
         by_version: dict[str | None, Counter[str]] = {}
@@ -108,11 +115,11 @@ class ServiceServer:
 
     def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         """Parse the response into processes, with only the samples that the ``total`` selector matches."""
-        if self._counters.source == "prometheus":
+        if self._config.source == "prometheus":
             return prometheus_query.read(
-                text, self._name, self._replica_labels, self._counters.duration, self._counters.build_info
+                text, self._counter_name, self._replica_labels, self._config.duration, self._config.build_info
             )
-        process = metrics_page.read(text, self._name, self._counters.duration, self._counters.build_info)
+        process = metrics_page.read(text, self._counter_name, self._config.duration, self._config.build_info)
         return [
             process._replace(
                 counters=self._filter_samples(process.counters), buckets=self._filter_samples(process.buckets)
@@ -131,8 +138,12 @@ class ServiceServer:
 
         Labels in negative matchers are not required: with ``error!=""``, only failures may have the label.
         """
-        needed = {matcher.label for matcher in (*self._bad, *self._excluded) if not matcher.sign.startswith("!")}
-        needed |= {self._counters.part} if self._counters.part else set()
+        needed = {
+            matcher.label
+            for matcher in (*self._bad_matchers, *self._excluded_matchers)
+            if not matcher.operator.startswith("!")
+        }
+        needed |= {self._config.part} if self._config.part else set()
         return sorted(
             label
             for label in needed
@@ -146,7 +157,7 @@ class ServiceServer:
         by_series: dict[Series, dict[Outcome, int]] = {}
         for sample, increase in increases.items():
             labels = labels_of(sample)
-            table = None if "le" in labels else self._parts.table(labels)
+            table = None if "le" in labels else self._components.table(labels)
             if table is not None:
                 counts = by_series.setdefault(self._series(table, version), {})
                 outcome = self._outcome(labels)
@@ -158,15 +169,19 @@ class ServiceServer:
         by_series: dict[Series, Counter[float]] = {}
         for sample, increase in increases.items():
             labels = labels_of(sample)
-            if "le" in labels and self._outcome(labels) is Outcome.SUCCESS and (table := self._parts.table(labels)):
+            if (
+                "le" in labels
+                and self._outcome(labels) is Outcome.SUCCESS
+                and (table := self._components.table(labels))
+            ):
                 bound = parse_number(labels["le"]) * self._unit_ms
                 by_series.setdefault(self._series(table, version), Counter())[bound] += increase
         return {series: to_ledger_buckets(by_bound) for series, by_bound in by_series.items()}
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:
-        if self._excluded and match_all(self._excluded, labels):
+        if self._excluded_matchers and match_all(self._excluded_matchers, labels):
             return Outcome.CUSTOMER_FAULT
-        return Outcome.SERVER_FAULT if match_all(self._bad, labels) else Outcome.SUCCESS
+        return Outcome.SERVER_FAULT if match_all(self._bad_matchers, labels) else Outcome.SUCCESS
 
     def _series(self, table: str, version: str | None) -> Series:
         return Series(

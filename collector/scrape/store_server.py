@@ -39,7 +39,7 @@ class StoreServer:
         page = exposition.read(text, deltas.family_of(self.target))
         readings, skipped = self._readings_since_baseline(page, at)
         return ScrapeResult(
-            readings=readings, gauges=page.gauges, skipped=skipped, keep=partial(self._commit_baseline, page)
+            readings=readings, gauges=page.gauges, skipped=skipped, commit=partial(self._commit_baseline, page)
         )
 
     def _commit_baseline(self, page: ScrapedPage) -> None:

@@ -16,7 +16,7 @@ from dashboards.boards import queries as q
 
 Unit = Literal["none", "short", "percentunit", "s", "reqps", "suffix:×", "dateTimeFromNow"]
 Panel = stat.Panel | timeseries.Panel | table.Panel | statetimeline.Panel
-_Kind = TypeVar("_Kind", stat.Panel, timeseries.Panel, table.Panel, statetimeline.Panel)
+_PanelT = TypeVar("_PanelT", stat.Panel, timeseries.Panel, table.Panel, statetimeline.Panel)
 
 SOURCE = style.DataSourceRef(type_val="prometheus", uid="${datasource}")
 GRAY = "#808590"
@@ -90,7 +90,7 @@ STATE = Scale(
 )
 
 
-def _configure(panel: _Kind, title: str, description: str, scale: Scale) -> _Kind:
+def _configure(panel: _PanelT, title: str, description: str, scale: Scale) -> _PanelT:
     panel.title(title).description(description).datasource(SOURCE).no_value("no data")
     panel.unit(scale.unit).thresholds(scale.thresholds()).mappings(scale.mappings())
     panel.color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.THRESHOLDS))

@@ -30,16 +30,16 @@ HERE = Path(__file__).parent
 CONNECTIONS_MAX = 512
 QUERY_VALUE = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
 BODY_BYTES_MAX = 16 * 1024
-QUERIES = {"/api/status": (), "/api/incidents": ("state", "since"), "/api/pages": ("since",)}
-PUBLIC = ("/api/health",)
-LOGIN = 'Basic realm="fivenines", charset="UTF-8"'
+PROXIED_QUERY_PARAMETERS = {"/api/status": (), "/api/incidents": ("state", "since"), "/api/pages": ("since",)}
+PUBLIC_PATHS = ("/api/health",)
+LOGIN_CHALLENGE = 'Basic realm="fivenines", charset="UTF-8"'
 """The challenge (RFC 7617) that makes a browser prompt for a user name, which is ignored, and the token as password."""
-POLICY = (
+CONTENT_SECURITY_POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
     "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 )
 DEFAULT_HEADERS = {
-    "Content-Security-Policy": POLICY,
+    "Content-Security-Policy": CONTENT_SECURITY_POLICY,
     "Cross-Origin-Resource-Policy": "same-origin",
     "Cache-Control": "no-store",
 }
@@ -74,7 +74,7 @@ class Console:
         ActionRoutes(self._engine, renderer.clear_cache).add_routes(app.router)
         app.router.add_get("/status/static/{name}", self._static)
         app.router.add_get("/api/health", self._health)
-        for path in QUERIES:
+        for path in PROXIED_QUERY_PARAMETERS:
             app.router.add_get(path, self._proxy)
         app.router.add_get("/metrics", self._own_metrics)
         app.router.add_get("/static/{name:.+}", self._static)
@@ -93,7 +93,7 @@ class Console:
                 raise
             detail = "log in with any user name, and the token of console.read_token_file as the password"
             response = RequestRejected(401, refused.code, detail).to_response()
-            response.headers["WWW-Authenticate"] = LOGIN
+            response.headers["WWW-Authenticate"] = LOGIN_CHALLENGE
             return response
         except web.HTTPException as http_error:
             if http_error.status >= 400:
@@ -123,7 +123,7 @@ class Console:
 
     async def _proxy(self, request: web.Request) -> web.Response:
         """Relay the alarm engine's JSON unchanged, forwarding the known query parameters and rejecting others."""
-        allowed = QUERIES[request.path]
+        allowed = PROXIED_QUERY_PARAMETERS[request.path]
         for name, value in request.query.items():
             if name not in allowed or not QUERY_VALUE.fullmatch(value):
                 self._metrics.count_rejection("query")
@@ -162,13 +162,13 @@ async def run(
 ) -> None:
     """Serve the console until cancelled, setting ``ready`` once it listens. Raises OSError if the port is taken."""
     metrics = ConsoleMetrics(registry)
-    access = AccessPolicy(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC)
+    access = AccessPolicy(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC_PATHS)
     access.load()
     options = ListenerOptions(
         connections_max=CONNECTIONS_MAX,
         headers=HEADERS,
         on_dropped=lambda reason: metrics.count_rejection(f"{reason}_connections"),
-        on_answer=lambda _request, status: metrics.count_response(status),
+        on_response=lambda _request, status: metrics.count_response(status),
     )
     async with aiohttp.ClientSession() as session:
         engine = AlarmEngineClient(config.cfa, session, config.cfa_token_file)

@@ -22,7 +22,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("dashboards")
-Kind = TypeVar("Kind", bound=msgspec.Struct)
+PayloadT = TypeVar("PayloadT", bound=msgspec.Struct)
 
 FRESH_SECONDS = 0.5
 TIMEOUT_SECONDS = 2.0
@@ -77,7 +77,7 @@ class AlarmEngineClient:
             self._evict()
         return await asyncio.shield(entry[1])
 
-    async def read(self, path: str, kind: type[Kind], timeout_seconds: float = TIMEOUT_SECONDS) -> Kind:
+    async def read(self, path: str, kind: type[PayloadT], timeout_seconds: float = TIMEOUT_SECONDS) -> PayloadT:
         """Fetch ``path`` and decode the response as ``kind``. Raises :class:`Unavailable`."""
         response = await self.get(path, timeout_seconds)
         try:
@@ -164,7 +164,7 @@ class AlarmEngineClient:
             raise Unavailable(f"Cannot reach the alarm engine at {without_secrets(self._url)}") from error
 
 
-def _decode(response: EngineResponse, kind: type[Kind], path: str) -> Kind:
+def _decode(response: EngineResponse, kind: type[PayloadT], path: str) -> PayloadT:
     if response.status == 404:
         raise NotFound(f"The alarm engine does not know {unquote(path.partition('?')[0])}")
     if response.status != 200:

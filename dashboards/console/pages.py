@@ -26,7 +26,7 @@ class OperatorPages:
         self._read = engine.read
         self._histories = histories
         self._renderer = renderer
-        self._last: payloads.Services | None = None
+        self._last_home_page: payloads.Services | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register every page. Those under ``/live`` are aliases."""
@@ -54,11 +54,11 @@ class OperatorPages:
         query, problem = _encode_query(q=search, state=state, offset=offset), None
         try:
             response = await self._read(f"/v1/services?{query}", payloads.Services)
-            self._last = response if is_first_screen else self._last
+            self._last_home_page = response if is_first_screen else self._last_home_page
         except Unavailable as error:
             if isinstance(error, Standby) or not is_first_screen:
                 raise
-            response, problem = self._last or payloads.Services(at=time.time()), str(error)
+            response, problem = self._last_home_page or payloads.Services(at=time.time()), str(error)
         rows, folded = overview.split_rows(response.services) if is_first_screen else (response.services, [])
         names = [row.name for row in rows]
         hours, days = await asyncio.gather(self._histories.get(names, "1d"), self._histories.get(names, "90d"))

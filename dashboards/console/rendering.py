@@ -56,7 +56,7 @@ class Renderer:
     """Renders templates, and briefly caches each rendered page by URL."""
 
     def __init__(self, config: ConsoleConfig) -> None:
-        self._recent: dict[str, asyncio.Task[_Rendered]] = {}
+        self._page_cache: dict[str, asyncio.Task[_Rendered]] = {}
         self._templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
             autoescape=True,
@@ -77,10 +77,10 @@ class Renderer:
         """Wrap a view function as a cached HTTP handler. The view must depend only on the request's URL."""
 
         async def handle(request: web.Request) -> web.Response:
-            self._recent = {address: task for address, task in self._recent.items() if _is_fresh(task)}
-            if request.raw_path not in self._recent:
-                self._recent[request.raw_path] = asyncio.create_task(self._render(viewer, request))
-            page = await asyncio.shield(self._recent[request.raw_path])
+            self._page_cache = {address: task for address, task in self._page_cache.items() if _is_fresh(task)}
+            if request.raw_path not in self._page_cache:
+                self._page_cache[request.raw_path] = asyncio.create_task(self._render(viewer, request))
+            page = await asyncio.shield(self._page_cache[request.raw_path])
             headers = {"Content-Type": "text/html; charset=utf-8", "Vary": "Accept-Encoding"}
             if ACCEPTS_GZIP.search(request.headers.get("Accept-Encoding", "")):
                 headers["Content-Encoding"] = "gzip"
@@ -91,7 +91,7 @@ class Renderer:
 
     def clear_cache(self) -> None:
         """Drop all cached pages, so that an operator's change shows at once."""
-        self._recent.clear()
+        self._page_cache.clear()
 
     async def _render(self, viewer: Viewer, request: web.Request) -> _Rendered:
         try:

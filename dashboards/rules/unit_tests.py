@@ -8,7 +8,7 @@ from dashboards.rules.policy import LEVELS
 from dashboards.rules.recording import ATTEMPTS, availability, bad, valid
 
 Case = dict[str, Any]
-_CELL = {"region": "eu", "zone": "az1", "endpoint": "standard", "operation": "write"}
+_DEFAULT_LABELS = {"region": "eu", "zone": "az1", "endpoint": "standard", "operation": "write"}
 
 
 def cases(objective: str) -> list[Case]:
@@ -28,14 +28,14 @@ def slow_cases(objective: str) -> list[Case]:
 
 
 def _input_series(outcome: str, values: str, **changes: str) -> Case:
-    labels = {**_CELL, "vantage": "canary", "recused": "false", "outcome": outcome, **changes}
+    labels = {**_DEFAULT_LABELS, "vantage": "canary", "recused": "false", "outcome": outcome, **changes}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"series": f"{ATTEMPTS}{{{inside}}}", "values": values}
 
 
 def _expected_sample(record: str, level: str, value: float, **changes: str) -> Case:
     """Return an expected sample of the recorded metric ``record``, with the labels of a grouping such as ``zone``."""
-    labels = {name: changes.get(name, _CELL[name]) for name in LEVELS[level]}
+    labels = {name: changes.get(name, _DEFAULT_LABELS[name]) for name in LEVELS[level]}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"labels": f"{record}{{{inside}}}", "value": value}
 
@@ -91,7 +91,7 @@ def _expected_alert(objective: str, level: str, long_window: str) -> Case:
         for rule in group["rules"]
         if rule["labels"].get("long_window") == long_window and rule["labels"]["scope"] == level
     )
-    return {"exp_labels": {**matching_rule["labels"], **{name: _CELL[name] for name in LEVELS[level]}}}
+    return {"exp_labels": {**matching_rule["labels"], **{name: _DEFAULT_LABELS[name] for name in LEVELS[level]}}}
 
 
 def _firing_series(objective: str, level: str, long_windows: tuple[str, ...], *, cause: bool) -> list[str]:

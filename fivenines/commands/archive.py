@@ -169,17 +169,17 @@ async def _read_table(store: ObjectStore, table: str, restore_time: float | None
         await worker.close()
     for partition, contents in zip(restored.table.partitions, restored.references, strict=True):
         if not contents.complete:
-            _print_progress(_early_end_message(partition.id, contents.at, asked=restore_time is not None))
+            _print_progress(_early_end_message(partition.id, contents.at, time_requested=restore_time is not None))
     return restored
 
 
-def _early_end_message(partition: str, at: float, *, asked: bool) -> str:
+def _early_end_message(partition: str, at: float, *, time_requested: bool) -> str:
     """Return the message for a partition whose archive may be incomplete; it is a warning if ``--at`` gave a time.
 
     Each partition has its own archive, so later entries of other partitions prove nothing about this one.
     """
     end = f"the archive of partition {partition} ends {f'at {_format_time(at)}' if at else 'before its first write'}"
-    return f"{'warning: ' if asked else ''}{end}: if anything was written after that, it is missing"
+    return f"{'warning: ' if time_requested else ''}{end}: if anything was written after that, it is missing"
 
 
 async def _audit_groups(store: ObjectStore, prefix: str | None, *, thorough: bool) -> list[GroupAudit]:

@@ -169,30 +169,30 @@ async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[lis
 
 
 def _print_findings(
-    findings: Sequence[BacktestResult], since: float, until: float, original_ratio: float, *, as_json: bool
+    results: Sequence[BacktestResult], since: float, until: float, original_ratio: float, *, as_json: bool
 ) -> None:
     if as_json:
         policies = [
-            {**msgspec.to_builtins(result), "missed": [m.incident for m in result.missed]} for result in findings
+            {**msgspec.to_builtins(result), "missed": [m.incident for m in result.missed]} for result in results
         ]
         print_json({"from": since, "to": until, "share_of_entries_kept_whole": original_ratio, "policies": policies})
         return
     out = sys.stdout.write
     out(
-        f"{_format_time(since)} – {_format_time(until)}: {findings[0].entries:,} entries, {original_ratio:.0%} of them kept whole"
+        f"{_format_time(since)} – {_format_time(until)}: {results[0].entries:,} entries, {original_ratio:.0%} of them kept whole"
     )
     out("" if original_ratio == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
     out("\n\n")
     head = f"{'recorded incident':<46} {'recorded':>9}"
-    out(head + "".join(f" {result.policy:>14}" for result in findings) + "\n")
-    for rows in zip(*(result.incidents for result in findings), strict=True):
+    out(head + "".join(f" {result.policy:>14}" for result in results) + "\n")
+    for rows in zip(*(result.incidents for result in results), strict=True):
         first = rows[0]
         out(f"{first.incident[:46]:<46} {_format_delay(first.recorded_delay_seconds):>9}")
         out("".join(f" {_format_verdict(row):>14}" for row in rows) + "\n")
-    if not findings[0].incidents:
+    if not results[0].incidents:
         out("(none)\n")
     out("\n")
-    for result in findings:
+    for result in results:
         out(
             f"{result.policy}: {len(result.pages)} pages, {len(result.missed)} missed, {len(result.false_pages)} false\n"
         )

@@ -30,7 +30,7 @@ class CounterCheckResult(msgspec.Struct, frozen=True):
 
     server: str
     counter: str
-    said: str
+    message: str
     problem: str = ""
 
 

@@ -209,7 +209,7 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
             if unsupported:
                 rows.append(DrillRow(scenario.name, None, f"{', '.join(unsupported)} is not built yet", 0.0))
                 continue
-            if scenario.expect.mitigated and (mode := environment.judgement.mitigation()["mode"]) != "act":
+            if scenario.expect.mitigated and (mode := environment.alarm_engine.mitigation()["mode"]) != "act":
                 rows.append(DrillRow(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))
                 continue
             if scenario.expect.region_loss and not environment.others:

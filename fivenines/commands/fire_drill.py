@@ -43,14 +43,14 @@ def page(
     raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
 
 
-def _wait_for_result(client: AlarmEngineClient, name: str) -> dict[str, Any]:
+def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]:
     """Poll until every destination has received the test page or is late; return the last response."""
     deadline = None
     while True:
         response = client.fire_drills()
         drill = response["drills"][0]
         deadline = deadline or time.monotonic() + response["objective_seconds"] + GRACE_SECONDS
-        if drill["id"] != name or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > deadline:
+        if drill["id"] != drill_id or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > deadline:
             return response
         time.sleep(POLL_SECONDS)
 

@@ -70,13 +70,7 @@ def gate(
         response = _wait_for_decision(client, query, parse_duration_option("--wait", wait) if wait else 0.0)
     except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines gate: {error}")
-    if as_json:
-        print_json(response)
-    else:
-        deployment = " ".join(filter(None, (response["service"], response["version"])))
-        typer.echo(f"{response['decision'].replace('_', ' ').upper()} {deployment}: {response['reason']}")
-        for finding in response["evidence"]:
-            typer.echo(_format_evidence(finding))
+    _print_decision(response, as_json)
     raise typer.Exit(EXIT_STATUS[response["decision"]])
 
 
@@ -132,3 +126,13 @@ def _format_evidence(evidence: dict[str, Any]) -> str:
         else "no baseline"
     )
     return f"  {evidence['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {percent(evidence['allowed']):<8} {evidence['result']}"
+
+
+def _print_decision(response: dict[str, Any], as_json: bool) -> None:
+    if as_json:
+        print_json(response)
+        return
+    deployment = " ".join(filter(None, (response["service"], response["version"])))
+    typer.echo(f"{response['decision'].replace('_', ' ').upper()} {deployment}: {response['reason']}")
+    for finding in response["evidence"]:
+        typer.echo(_format_evidence(finding))

@@ -7,7 +7,7 @@ import typer
 from rich.console import Console
 
 from cfa.incidents.incident import Severity
-from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json
 from fivenines.commands.options_operators import (
     ByOption,
@@ -55,32 +55,18 @@ def incidents(
 
     Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
     """
-    arguments = what or ["list"]
     client = operator_client(config, cfa)
+    filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
     try:
-        match arguments:
+        match what or ["list"]:
             case ["list"]:
-                filters = {
-                    "q": escape_invalid_utf8(search),
-                    "service": escape_invalid_utf8(service),
-                    "severity": severity or "",
-                }
                 _print_list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
                 _print_incident(client.incident(name), as_json)
             case ["note", name, *text] if text:
-                _print_confirmation(
-                    client.update_incident(name, "note", operator_name(by), escape_invalid_utf8(" ".join(text))),
-                    "note added to",
-                    as_json,
-                )
+                _update(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
             case ["ack" | "resolve" as verb, name]:
-                message = {"ack": "acknowledged:", "resolve": "resolved until something fails anew:"}[verb]
-                _print_confirmation(
-                    client.update_incident(name, API_ACTIONS[verb], operator_name(by), escape_invalid_utf8(comment)),
-                    message,
-                    as_json,
-                )
+                _update(client, name, API_ACTIONS[verb], by=by, text=comment, as_json=as_json)
             case _:
                 fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
     except (EngineUnreachable, RequestRejected) as error:
@@ -105,6 +91,16 @@ def _print_incident(incident: dict[str, Any], as_json: bool) -> NoReturn:
     text = incident_text(incident, console.width) if console.is_terminal else incident_text(incident)
     typer.echo(json.dumps(incident, indent=2) if as_json else text)
     raise typer.Exit(FINDING if incident["state"] == "open" else 0)
+
+
+def _update(client: AlarmEngineClient, name: str, action: str, *, by: str | None, text: str, as_json: bool) -> None:
+    message = {
+        "note": "note added to",
+        "acknowledge": "acknowledged:",
+        "resolve": "resolved until something fails anew:",
+    }
+    updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text))
+    _print_confirmation(updated, message[action], as_json)
 
 
 def _print_confirmation(incident: dict[str, Any], message: str, as_json: bool) -> None:

@@ -152,9 +152,8 @@ def exclude(
     if as_json:
         print_json({"id": exclusion_id})
     else:
-        typer.echo(
-            f"exclusion {exclusion_id}: {description}; the intervals it touches get a new version within seconds"
-        )
+        effect = "the intervals it touches get a new version within seconds"
+        typer.echo(f"exclusion {exclusion_id}: {description}; {effect}")
 
 
 @ledger.command("availability")

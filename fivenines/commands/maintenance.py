@@ -90,12 +90,14 @@ def add(
     if as_json:
         print_json(created)
     else:
-        exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
-        window = created.get("next") or created
-        when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"])
-        typer.echo(
-            f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}"
-        )
+        _print_window(created)
+
+
+def _print_window(created: dict[str, Any]) -> None:
+    exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
+    window = created.get("next") or created
+    when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"])
+    typer.echo(f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}")
 
 
 @maintenance.command("list")

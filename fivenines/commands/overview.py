@@ -27,19 +27,19 @@ _STATES = {
 }
 
 
-def render_overview(board: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
+def render_overview(overview: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
     """Render the overall state, problems of the monitoring itself, and the worst incidents and services.
 
     ``alone`` is False when other regions share the screen.
     """
-    warnings = [_line(text, "yellow") for text in _monitoring_warnings(board["monitoring"])]
-    head = [_summary_line(board, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS], *_incident_lines(board)]
+    warnings = [_line(text, "yellow") for text in _monitoring_warnings(overview["monitoring"])]
+    head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS], *_incident_lines(overview)]
     head += [_line("")] if alone else []
-    rows = board["services"][: ROWS - len(head) - 2]
+    rows = overview["services"][: ROWS - len(head) - 2]
     name_width = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
-    more = f"{board['total'] - len(rows):,} more services. " if board["total"] > len(rows) else ""
+    more = f"{overview['total'] - len(rows):,} more services. " if overview["total"] > len(rows) else ""
     foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
-    return Group(*head, _heading(name_width), *(_service_line(row, board["at"], name_width) for row in rows), *foot)
+    return Group(*head, _heading(name_width), *(_service_line(row, overview["at"], name_width) for row in rows), *foot)
 
 
 def render_service_detail(row: dict[str, Any]) -> RenderableType:
@@ -58,30 +58,30 @@ def _line(text: str, style: str = "") -> Text:
     return Text(escape_for_terminal(text.replace("\n", " ")), style, no_wrap=True, overflow="ellipsis")
 
 
-def _summary_line(board: dict[str, Any], *, monitoring_ok: bool) -> Text:
-    counts, open_count = {state: n for state, n in board["counts"].items() if n}, board["incidents_open"]
+def _summary_line(overview: dict[str, Any], *, monitoring_ok: bool) -> Text:
+    counts, open_count = {state: n for state, n in overview["counts"].items() if n}, overview["incidents_open"]
     worst = next(iter(counts), "unknown")
     worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
     prefix = "All well: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
     sign, style = _STATES[worst]
-    at = time.strftime("%H:%M:%S", time.gmtime(board["at"]))
-    return _line(f"{sign} {prefix}{states} · {board['region']}, {at} UTC", style)
+    at = time.strftime("%H:%M:%S", time.gmtime(overview["at"]))
+    return _line(f"{sign} {prefix}{states} · {overview['region']}, {at} UTC", style)
 
 
-def _incident_lines(board: dict[str, Any]) -> Iterator[Text]:
-    for incident in board["incidents"][:MAX_INCIDENTS]:
+def _incident_lines(overview: dict[str, Any]) -> Iterator[Text]:
+    for incident in overview["incidents"][:MAX_INCIDENTS]:
         style = "red" if incident["severity"] == "page" else "yellow"
         yield _line(f"{incident['severity'].upper():<7}{incident['summary'].partition(';')[0]}", style)
         acknowledgement = (
             f"acknowledged by {incident['acknowledged_by']}" if incident["acknowledged_by"] else "not acknowledged"
         )
-        lasted = _format_duration(board["at"] - incident["first_failure_at"])
+        lasted = _format_duration(overview["at"] - incident["first_failure_at"])
         yield _line(
             f"{'':<7}{incident['id']} · {lasted} · {'muted' if incident['muted_by'] else acknowledgement}", "dim"
         )
-    if board["incidents_open"] > MAX_INCIDENTS:
-        yield _line(f"{'':<7}and {board['incidents_open'] - MAX_INCIDENTS} more: fivenines incidents --state open")
+    if overview["incidents_open"] > MAX_INCIDENTS:
+        yield _line(f"{'':<7}and {overview['incidents_open'] - MAX_INCIDENTS} more: fivenines incidents --state open")
 
 
 def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:

@@ -21,20 +21,23 @@ from fivenines.config import Config
 class PreflightResults(msgspec.Struct, frozen=True):
     """The results of all tests, by kind: checks, DynamoDB tables, request counters and test pages."""
 
-    asked: list[check_results.CheckResult] = []
-    looked: list[TableCheckResult] = []
-    counted: list[CounterCheckResult] = []
-    told: list[PageDeliveryResult] = []
+    checks: list[check_results.CheckResult] = []
+    tables: list[TableCheckResult] = []
+    counters: list[CounterCheckResult] = []
+    pages: list[PageDeliveryResult] = []
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
         return [
-            *map(check_results.format_row, self.asked),
+            *map(check_results.format_row, self.checks),
             *(
                 (_status_label(result.error), result.endpoint, f"table {result.table}", result.error or "active")
-                for result in self.looked
+                for result in self.tables
             ),
-            *((_status_label(result.problem), result.server, result.counter, result.said) for result in self.counted),
+            *(
+                (_status_label(result.problem), result.server, result.counter, result.message)
+                for result in self.counters
+            ),
             *(
                 (
                     _status_label(result.error),
@@ -42,23 +45,28 @@ class PreflightResults(msgspec.Struct, frozen=True):
                     "a test page",
                     result.error or f"taken, {result.seconds * 1000:.0f} ms",
                 )
-                for result in self.told
+                for result in self.pages
             ),
         ]
 
     def as_json(self) -> dict[str, Any]:
         """Return the results as a JSON object for ``--json``."""
         return {
-            "checks": [check_results.as_json(result) for result in self.asked],
+            "checks": [check_results.as_json(result) for result in self.checks],
             "endpoints": [
-                {"name": result.endpoint, "ok": result.error is None, "error": result.error} for result in self.looked
+                {"name": result.endpoint, "ok": result.error is None, "error": result.error} for result in self.tables
             ],
             "counters": [
-                {"name": result.server, "ok": not result.problem, "reason": result.problem or None, "said": result.said}
-                for result in self.counted
+                {
+                    "name": result.server,
+                    "ok": not result.problem,
+                    "reason": result.problem or None,
+                    "said": result.message,
+                }
+                for result in self.counters
             ],
             "destinations": [
-                {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.told
+                {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.pages
             ],
         }
 

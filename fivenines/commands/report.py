@@ -26,10 +26,7 @@ def report(
     ] = None,
     formats: Annotated[
         list[str] | None,
-        typer.Option(
-            "--format",
-            help="html, pdf, xlsx, csv, json or parquet. Repeat, or separate with commas. Default: html,csv.",
-        ),
+        typer.Option("--format", help="One or more of html,pdf,xlsx,csv,json,parquet. Default: html,csv."),
     ] = None,
     out: Annotated[
         Path | None,

@@ -12,9 +12,9 @@ from cluster.faults.fault import Fault
 from fivenines.drills.figures import MeasuredFigure
 from fivenines.drills.scenario import Scenario
 
-_WIDTH, _LEFT, _RIGHT, _PLOT, _ROW, _LETTER = 760, 56, 736, 96, 20, 7.4
+_WIDTH, _PLOT_LEFT, _PLOT_RIGHT, _PLOT_HEIGHT, _ROW_HEIGHT, _CHARACTER_WIDTH = 760, 56, 736, 96, 20, 7.4
 _COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555")
-_FAULT, _BOLD = "#eda93b", 'font-weight="bold"'
+_FAULT_COLOUR, _BOLD = "#eda93b", 'font-weight="bold"'
 _GAP_SECONDS = 3.5
 """A line is interrupted if two consecutive samples are further apart than this."""
 
@@ -23,7 +23,7 @@ def render_chart(scenario: Scenario, figures: Sequence[MeasuredFigure]) -> str:
     """Return a complete SVG document with the scenario's faults and the sampled figures."""
     ends = [points[-1][0] for figure in figures for points in figure.lines.values() if points]
     layout = _ChartLayout(scenario, max([1.0, *ends]))
-    elements = [_svg_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *layout.draw_faults()]
+    elements = [_svg_text(_PLOT_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *layout.draw_faults()]
     for figure in figures:
         elements += layout.draw_panel(figure)
     height = layout.y + 10
@@ -47,33 +47,35 @@ class _ChartLayout:
         self.y = 36
 
     def _x(self, at: float) -> float:
-        return _LEFT + (_RIGHT - _LEFT) * min(1.0, at / self._seconds)
+        return _PLOT_LEFT + (_PLOT_RIGHT - _PLOT_LEFT) * min(1.0, at / self._seconds)
 
     def draw_faults(self) -> Iterator[str]:
         """Yield one labelled row for each distinct fault, with bars for the times when it is scheduled."""
         for label, spans in self._spans.items():
-            yield from (_svg_box(left, right, self.y, _ROW - 3, 0.45) for left, right in spans)
-            yield _svg_text(max(_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _LETTER)), self.y + 13, label)
-            self.y += _ROW
+            yield from (_svg_box(left, right, self.y, _ROW_HEIGHT - 3, 0.45) for left, right in spans)
+            yield _svg_text(
+                max(_PLOT_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _CHARACTER_WIDTH)), self.y + 13, label
+            )
+            self.y += _ROW_HEIGHT
 
     def draw_panel(self, figure: MeasuredFigure) -> Iterator[str]:
         """Yield the title, legend, axes and lines of one figure."""
-        self.y += _ROW
-        yield _svg_text(_LEFT, self.y, figure.name, _BOLD)
+        self.y += _ROW_HEIGHT
+        yield _svg_text(_PLOT_LEFT, self.y, figure.name, _BOLD)
         yield from self._draw_legend(figure)
-        top, bottom = self.y + 10, self.y + 10 + _PLOT
-        self.y = bottom + _ROW
+        top, bottom = self.y + 10, self.y + 10 + _PLOT_HEIGHT
+        self.y = bottom + _ROW_HEIGHT
         for spans in self._spans.values():
-            yield from (_svg_box(left, right, top, _PLOT, 0.06) for left, right in spans)
+            yield from (_svg_box(left, right, top, _PLOT_HEIGHT, 0.06) for left, right in spans)
         values = [0.0, *(value for points in figure.lines.values() for _, value in points)]
         ticks = _ticks(min(values), max(values) or 1.0, 4)
 
         def y(value: float) -> float:
-            return bottom - _PLOT * (value - ticks[0]) / (ticks[-1] - ticks[0])
+            return bottom - _PLOT_HEIGHT * (value - ticks[0]) / (ticks[-1] - ticks[0])
 
         for tick in ticks:
-            yield f'<path d="M{_LEFT} {y(tick):.1f}H{_RIGHT}" stroke="#d8dbe0"/>'
-            yield _svg_text(_LEFT - 6, y(tick) + 4, f"{tick:g}", 'text-anchor="end"')
+            yield f'<path d="M{_PLOT_LEFT} {y(tick):.1f}H{_PLOT_RIGHT}" stroke="#d8dbe0"/>'
+            yield _svg_text(_PLOT_LEFT - 6, y(tick) + 4, f"{tick:g}", 'text-anchor="end"')
         for tick in _ticks(0.0, self._seconds, 12):
             if tick <= self._seconds:
                 yield _svg_text(self._x(tick), bottom + 16, f"{tick:g} s", 'text-anchor="middle"')
@@ -85,12 +87,12 @@ class _ChartLayout:
             yield f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="2" stroke-linejoin="round"/>'
 
     def _draw_legend(self, figure: MeasuredFigure) -> Iterator[str]:
-        x = _LEFT + (len(figure.name) + 2) * _LETTER
+        x = _PLOT_LEFT + (len(figure.name) + 2) * _CHARACTER_WIDTH
         for line, colour in zip(figure.lines, cycle(_COLOURS)):
             if line:
-                width = (len(line) + 3) * _LETTER
+                width = (len(line) + 3) * _CHARACTER_WIDTH
                 if x + width > _WIDTH:
-                    x, self.y = _LEFT, self.y + 16
+                    x, self.y = _PLOT_LEFT, self.y + 16
                 yield _svg_text(x, self.y, f"■ {line}", f'fill="{colour}"')
                 x += width
 
@@ -121,4 +123,4 @@ def _svg_text(x: float, y: float, text: str, style: str = "") -> str:
 
 def _svg_box(left: float, right: float, top: float, height: float, opacity: float) -> str:
     size = f'width="{max(2.0, right - left):.1f}" height="{height}"'
-    return f'<rect x="{left:.1f}" y="{top}" {size} fill="{_FAULT}" fill-opacity="{opacity}"/>'
+    return f'<rect x="{left:.1f}" y="{top}" {size} fill="{_FAULT_COLOUR}" fill-opacity="{opacity}"/>'

@@ -12,7 +12,7 @@ from typing import Any
 from fivenines.simulation.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
 from fivenines.simulation.checkers.linearizable import check_linearizable
 
-SLOT = "item"
+SORT_KEY = "item"
 """The sort key of every item that the drill writes."""
 READS = frozenset({OperationKind.READ, OperationKind.EVENTUAL_READ})
 MAX_LISTED_FINDINGS = 20
@@ -118,7 +118,7 @@ def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[Lost
     if not reads:
         return []
     last = max(reads, key=lambda o: o.called_at)
-    read_value = last.seen[SLOT]
+    read_value = last.seen[SORT_KEY]
     acknowledged = [
         o for o in history if o.kind in WRITES and o.outcome is OperationOutcome.OK and o.returned_at < last.called_at
     ]
@@ -168,7 +168,7 @@ def find_unwritten_values(operations: Iterable[Operation]) -> list[str]:
 
 def find_unlinearizable_keys(keys: Mapping[str, list[Operation]]) -> dict[str, str]:
     """Map each key whose history is not linearizable to the point at which the search for an order got stuck."""
-    explanations = {key: check_linearizable(operations, (SLOT,)) for key, operations in keys.items()}
+    explanations = {key: check_linearizable(operations, (SORT_KEY,)) for key, operations in keys.items()}
     return {key: problem for key, problem in explanations.items() if problem is not None}
 
 

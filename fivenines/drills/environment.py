@@ -100,11 +100,11 @@ class DrillEnvironment:
     """
 
     control: FaultInjector
-    judgement: AlarmEngineApi
+    alarm_engine: AlarmEngineApi
     zones: ZoneAdminApi
     topology: Topology
     first_endpoint: str
-    customer: Callable[[], AbstractAsyncContextManager[StoreApi]]
-    look_seconds: float = 0.25
+    open_store_client: Callable[[], AbstractAsyncContextManager[StoreApi]]
+    poll_seconds: float = 0.25
     region: str = "local"
     others: tuple["DrillEnvironment", ...] = ()

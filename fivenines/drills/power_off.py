@@ -41,15 +41,15 @@ class RandomPowerOffs(BaseModel):
 class PowerOff:
     """One power-off of the zone or node ``name``. It begins ``after`` seconds into its storm, for ``lasts`` seconds."""
 
-    what: PowerOffTarget
-    place: str
+    target_kind: PowerOffTarget
+    name: str
     after: float
     lasts: float
 
     @property
     def fault(self) -> Fault:
         """The fault to inject for this power-off."""
-        return Fault.model_validate({"kind": FaultKind.POWER_OFF, self.what: self.place})
+        return Fault.model_validate({"kind": FaultKind.POWER_OFF, self.target_kind: self.name})
 
     @property
     def ends_after(self) -> float:

@@ -32,22 +32,22 @@ START_TIMEOUT_SECONDS = 30.0
 async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Wait for a healthy stack, run the power-offs under traffic, wait for recovery, read back and evaluate."""
     assert scenario.traffic is not None
-    await wait_until_steady(environment.zones, environment.judgement, progress)
+    await wait_until_steady(environment.zones, environment.alarm_engine, progress)
     began = time.time()
-    async with environment.customer() as customer:
+    async with environment.open_store_client() as customer:
         workload = RecordingWorkload(
             customer, scenario.traffic, _router_urls(environment), run=f"{int(began)}", seed=seed
         )
         power = _PowerSwitch(_plan_for_scenario(scenario, environment.topology, seed), environment.control, progress)
-        watcher = AlarmWatcher(environment.judgement, began)
+        watcher = AlarmWatcher(environment.alarm_engine, began)
         findings = await _PowerOffDrill(
             scenario=scenario,
             zones=environment.zones,
             power=power,
-            witness=workload,
-            watch=watcher,
+            workload=workload,
+            watcher=watcher,
             progress=progress,
-            look_seconds=max(POLL_SECONDS, environment.look_seconds),
+            poll_seconds=max(POLL_SECONDS, environment.poll_seconds),
         ).run()
         verdict = evaluate_drill(scenario, _collect_observations(watcher, power), seed=seed, durability=findings)
         if verdict.passed:
@@ -72,13 +72,13 @@ def _router_urls(environment: DrillEnvironment) -> dict[str, tuple[str, ...]]:
     return {z.name: tuple(f"http://{router.http[first]}" for router in z.routers) for z in environment.topology.zones}
 
 
-def _collect_observations(watch: AlarmWatcher, power: "_PowerSwitch") -> DrillObservations:
+def _collect_observations(watcher: AlarmWatcher, power: "_PowerSwitch") -> DrillObservations:
     return DrillObservations(
         in_force_at=power.first_at,
         ended_at=time.time(),
-        incidents=watch.incidents,
-        pages=watch.pages,
-        recused=tuple(watch.recused),
+        incidents=watcher.incidents,
+        pages=watcher.pages,
+        recused=tuple(watcher.recused),
     )
 
 
@@ -101,7 +101,7 @@ class _PowerSwitch:
         """Run all storms in sequence."""
         for number, storm in enumerate(self._storms, start=1):
             await asyncio.sleep(storm.pause)
-            targets = ", ".join(f"{power_off.place} for {power_off.lasts:.1f} s" for power_off in storm.power_offs)
+            targets = ", ".join(f"{power_off.name} for {power_off.lasts:.1f} s" for power_off in storm.power_offs)
             self._progress(f"{number}/{len(self._storms)} after {storm.pause:.1f} s of calm without power: {targets}")
             async with asyncio.TaskGroup() as group:
                 for power_off in storm.power_offs:
@@ -111,13 +111,13 @@ class _PowerSwitch:
         await asyncio.sleep(power_off.after)
         added = await self._power_off(power_off)
         self._fault_ids.add(added["id"])
-        self.now_off.add(power_off.place)
+        self.now_off.add(power_off.name)
         self.count += 1
         self.last_at = float(added["in_force_at"])
         self.first_at = self.first_at or self.last_at
         await asyncio.sleep(power_off.lasts)
         await self._power_on(added["id"])
-        self.now_off.discard(power_off.place)
+        self.now_off.discard(power_off.name)
 
     async def _power_off(self, power_off: PowerOff) -> dict[str, Any]:
         """Inject the power-off, with retries: a node cannot receive a fault while its zone is still starting."""
@@ -127,7 +127,7 @@ class _PowerSwitch:
                 return await self._control.add(power_off.fault)
             except ControlError as error:
                 if time.monotonic() > deadline:
-                    raise DrillFailed(f"{power_off.place} could not be powered off: {error}") from error
+                    raise DrillFailed(f"{power_off.name} could not be powered off: {error}") from error
                 await asyncio.sleep(0.2)
 
     async def _power_on(self, fault_id: str) -> None:
@@ -148,9 +148,9 @@ class _PowerOffDrill:
     scenario: Scenario
     zones: ZoneAdminApi
     power: _PowerSwitch
-    witness: RecordingWorkload
-    watch: AlarmWatcher
-    look_seconds: float
+    workload: RecordingWorkload
+    watcher: AlarmWatcher
+    poll_seconds: float
     progress: Progress
     epoch: float = field(default_factory=lambda: time.time() - time.monotonic())
     """The offset from monotonic time to UTC."""
@@ -161,7 +161,7 @@ class _PowerOffDrill:
         stop = asyncio.Event()
         try:
             async with asyncio.TaskGroup() as group:
-                group.create_task(self.witness.send_traffic(stop))
+                group.create_task(self.workload.send_traffic(stop))
                 watching = group.create_task(self._poll_and_report(began))
                 await self.power.run()
                 self.progress("all have power; waiting until every replication group is whole")
@@ -172,22 +172,22 @@ class _PowerOffDrill:
         finally:
             await self.power.restore()
         ended = time.monotonic()
-        self.progress(f"reading {len(self.witness.keys)} keys back")
-        unreadable_keys, differences = await self.witness.read_back()
+        self.progress(f"reading {len(self.workload.keys)} keys back")
+        unreadable_keys, differences = await self.workload.read_back()
         findings = await asyncio.to_thread(self._check_history, began, ended)
-        await self.watch.poll()
+        await self.watcher.poll()
         return replace(
             findings,
             groups_not_whole=missing,
             whole_after_seconds=recovered_after,
-            keys_read_back=len(self.witness.keys) - len(unreadable_keys),
+            keys_read_back=len(self.workload.keys) - len(unreadable_keys),
             keys_not_read_back=unreadable_keys[: durability.MAX_LISTED_FINDINGS],
             replicas_differ=differences[: durability.MAX_LISTED_FINDINGS],
             scrub=await self.zones.scrub(),
         )
 
     def _check_history(self, began: float, ended: float) -> Durability:
-        history, workload = self.witness.history.operations, self.witness
+        history, workload = self.workload.history.operations, self.workload
         outcomes = [o.outcome for o in history if o.kind in WRITES]
         keys = durability.group_by_key(history)
         return Durability(
@@ -209,15 +209,15 @@ class _PowerOffDrill:
         """Poll the alarm engine and report progress periodically, until cancelled."""
         reported_at = 0.0
         while True:
-            await self.watch.poll()
+            await self.watcher.poll()
             now = time.monotonic()
             if now - reported_at >= PROGRESS_INTERVAL_SECONDS:
                 reported_at = now
                 self.progress(self._format_progress(now - began))
-            await asyncio.sleep(self.look_seconds)
+            await asyncio.sleep(self.poll_seconds)
 
     def _format_progress(self, seconds: float) -> str:
-        outcomes = [o.outcome for o in self.witness.history.operations if o.kind in WRITES]
+        outcomes = [o.outcome for o in self.workload.history.operations if o.kind in WRITES]
         powered_off = ", ".join(sorted(self.power.now_off)) or "all have power"
         return (
             f"{int(seconds) // 60:02}:{int(seconds) % 60:02}  {outcomes.count(OperationOutcome.OK)} writes acknowledged, "

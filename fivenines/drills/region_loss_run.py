@@ -34,8 +34,8 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
         _GlobalTableWrites(),
     )
     for region in regions:
-        await wait_until_steady(region.zones, region.judgement, progress)
-    watcher = AlarmWatcher(environment.judgement, time.time())
+        await wait_until_steady(region.zones, region.alarm_engine, progress)
+    watcher = AlarmWatcher(environment.alarm_engine, time.time())
     await watcher.poll()
     await asyncio.sleep(scheduled.at)
     await asyncio.gather(*(writes.put(target, number) for number in range(WRITES_BEFORE_OUTAGE)))
@@ -119,26 +119,30 @@ def _key(number: int) -> dict[str, Any]:
 
 async def _request(environment: DrillEnvironment, operation: str, parameters: dict[str, Any]) -> Any:
     url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
-    async with environment.customer() as customer:
+    async with environment.open_store_client() as customer:
         return await customer.request(url, operation, {"TableName": canary_table_name(SERVICE), **parameters})
 
 
 async def _write_during_outage(
-    survivor: DrillEnvironment, target: DrillEnvironment, writes: _GlobalTableWrites, since: float, lasts: float
+    survivor: DrillEnvironment,
+    target: DrillEnvironment,
+    writes: _GlobalTableWrites,
+    outage_began_at: float,
+    outage_seconds: float,
 ) -> float | None:
     """Write to the surviving region during the outage, overwriting half of the failed region's items.
 
     Return the seconds after which the failed region's status was never OK again, or None if it was OK at the end.
     """
     noticed, number = None, WRITES_BEFORE_OUTAGE // 2
-    while time.time() - since < lasts:
+    while time.time() - outage_began_at < outage_seconds:
         await writes.put(survivor, number)
         if (await _fetch_status(target))["state"] == "OK":
             noticed = None
         elif noticed is None:
-            noticed = round(time.time() - since, 3)
+            noticed = round(time.time() - outage_began_at, 3)
         number += 1
-        await asyncio.sleep(max(POLL_SECONDS, survivor.look_seconds))
+        await asyncio.sleep(max(POLL_SECONDS, survivor.poll_seconds))
     return noticed
 
 
@@ -166,6 +170,6 @@ async def _count_good_probes(environment: DrillEnvironment) -> list[int]:
 
 async def _fetch_status(environment: DrillEnvironment) -> dict[str, Any]:
     try:
-        return await asyncio.to_thread(environment.judgement.status)
+        return await asyncio.to_thread(environment.alarm_engine.status)
     except EngineUnreachable as error:
         raise DrillFailed(f"{environment.region}: {error}") from error

@@ -62,21 +62,21 @@ async def _build_environment(config: Config) -> DrillEnvironment:
 
     return DrillEnvironment(
         control=control,
-        judgement=AlarmEngineClient.from_config(config.cfa, alarm_engine_url),
+        alarm_engine=AlarmEngineClient.from_config(config.cfa, alarm_engine_url),
         zones=ZoneAdminClient(topology, admin_headers(config)),
         topology=topology,
         first_endpoint=config.cluster.endpoints[0],
-        customer=customer,
+        open_store_client=customer,
         region=config.cluster.region,
     )
 
 
 async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Wait for a healthy stack, inject the faults, watch the alarms and evaluate. Faults are always removed."""
-    await wait_until_steady(environment.zones, environment.judgement, progress)
-    watcher = AlarmWatcher(environment.judgement, time.time())
+    await wait_until_steady(environment.zones, environment.alarm_engine, progress)
+    watcher = AlarmWatcher(environment.alarm_engine, time.time())
     await watcher.poll()
-    pipeline = DeploymentPipeline(environment.judgement, progress)
+    pipeline = DeploymentPipeline(environment.alarm_engine, progress)
     faults = _FaultScheduler(with_seed(scenario, seed), environment.control, pipeline, progress)
     sampler = FigureSampler(scenario, environment.zones, watcher)
     started = time.monotonic()
@@ -85,7 +85,7 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
             group.create_task(faults.run())
             sampling = group.create_task(sampler.run())
             await _watch_until_settled(
-                scenario, watcher, faults, started, look_seconds=environment.look_seconds, progress=progress
+                scenario, watcher, faults, started, poll_seconds=environment.poll_seconds, progress=progress
             )
             sampling.cancel()
             faults.finish()
@@ -180,18 +180,18 @@ class _FaultScheduler:
 
 async def _watch_until_settled(
     scenario: Scenario,
-    watch: AlarmWatcher,
+    watcher: AlarmWatcher,
     faults: _FaultScheduler,
     started: float,
     *,
-    look_seconds: float,
+    poll_seconds: float,
     progress: Progress,
 ) -> None:
     """Poll the alarm engine and report changes to incidents, until the drill can stop or its time is up."""
     reported: dict[str, tuple[Any, ...]] = {}
     while True:
-        await watch.poll()
-        for incident in watch.incidents:
+        await watcher.poll()
+        for incident in watcher.incidents:
             current = (incident["state"], incident["severity"], incident["scope"], incident["side"])
             if reported.get(incident["id"]) != current:
                 reported[incident["id"]] = current
@@ -199,13 +199,13 @@ async def _watch_until_settled(
         now = time.time()
         if now - faults_start(faults, now) > _give_up_seconds(scenario):
             return
-        if is_settled(scenario, watch, faults.in_force_at, faults.over_at, now) and time.monotonic() - started >= (
+        if is_settled(scenario, watcher, faults.in_force_at, faults.over_at, now) and time.monotonic() - started >= (
             scenario.lasts or 0.0
         ):
             return
-        if faults.in_force_at and _has_open_ended_fault(scenario) and _all_expected_raised(scenario, watch):
+        if faults.in_force_at and _has_open_ended_fault(scenario) and _all_expected_raised(scenario, watcher):
             faults.finish()
-        await asyncio.sleep(look_seconds)
+        await asyncio.sleep(poll_seconds)
 
 
 def faults_start(faults: _FaultScheduler, now: float) -> float:
@@ -217,9 +217,9 @@ def _has_open_ended_fault(scenario: Scenario) -> bool:
     return any(fault.lasts is None for fault in scenario.faults)
 
 
-def _all_expected_raised(scenario: Scenario, watch: AlarmWatcher) -> bool:
+def _all_expected_raised(scenario: Scenario, watcher: AlarmWatcher) -> bool:
     """Return whether the scenario expects incidents, and all have opened and, if they should, paged."""
-    matches = match_incidents(scenario.expect.expected, watch.incidents)
+    matches = match_incidents(scenario.expect.expected, watcher.incidents)
     raised = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in matches)
     return bool(matches) and all(raised)
 
@@ -233,17 +233,17 @@ def _give_up_seconds(scenario: Scenario) -> float:
 
 
 def is_settled(
-    scenario: Scenario, watch: AlarmWatcher, in_force_at: float | None, over_at: float | None, now: float
+    scenario: Scenario, watcher: AlarmWatcher, in_force_at: float | None, over_at: float | None, now: float
 ) -> bool:
     """Return whether the drill can stop: the faults are over, and the expected incidents have opened and closed."""
     if over_at is None:
         return False
-    opened = [incident for incident in watch.incidents if incident["state"] == "open"]
+    opened = [incident for incident in watcher.incidents if incident["state"] == "open"]
     expected = scenario.expect.expected
     if not expected:
         # A scenario with ``lasts`` sets its own observation time.
         quiet = scenario.lasts is not None or now - over_at >= SETTLE_SECONDS
-        return not opened and not watch.is_blind and quiet
+        return not opened and not watcher.is_blind and quiet
     if in_force_at is None:
         return False
-    return len(watch.incidents) >= len(expected) and not opened
+    return len(watcher.incidents) >= len(expected) and not opened

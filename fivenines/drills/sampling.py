@@ -18,8 +18,8 @@ from fivenines.drills.watch import AlarmWatcher
 class FigureSampler:
     """Scrapes the store's servers, and adds the alarm engine's count of failed probes as ``failed_probes_total``."""
 
-    def __init__(self, scenario: Scenario, zones: ZoneAdminApi, watch: AlarmWatcher) -> None:
-        self._scenario, self._zones, self._watch = scenario, zones, watch
+    def __init__(self, scenario: Scenario, zones: ZoneAdminApi, watcher: AlarmWatcher) -> None:
+        self._scenario, self._zones, self._watcher = scenario, zones, watcher
         self._recorders = [FigureRecorder(figure) for figure in scenario.figures]
 
     async def run(self) -> None:
@@ -28,7 +28,7 @@ class FigureSampler:
         started, second = time.monotonic(), 0
         while self._recorders:
             at = time.monotonic() - started
-            probes = CounterMetricFamily("failed_probes", "", self._watch.failed_probes or 0)
+            probes = CounterMetricFamily("failed_probes", "", self._watcher.failed_probes or 0)
             scrape = {**await self._zones.metrics(names), "canaries": [probes]}
             for recorder in self._recorders:
                 recorder.add_sample(at, scrape)

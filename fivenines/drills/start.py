@@ -42,6 +42,6 @@ async def run_scenario(scenario: Scenario, environment: DrillEnvironment, *, see
     if scenario.expect.region_loss:
         run = region_loss_run.run
     if scenario.tables:
-        await wait_until_steady(environment.zones, environment.judgement, progress)
+        await wait_until_steady(environment.zones, environment.alarm_engine, progress)
     async with temporary_tables(scenario.tables, environment, progress):
         return await run(for_region(scenario, environment.region), environment, seed=seed, progress=progress)

@@ -22,7 +22,7 @@ async def temporary_tables(
     url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
 
     async def request(operation: str, name: str, **parameters: Any) -> Any:
-        async with environment.customer() as customer:
+        async with environment.open_store_client() as customer:
             return await customer.request(url, operation, {"TableName": name, **parameters})
 
     async def delete(name: str) -> None:

@@ -11,7 +11,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from fivenines.drills.durability import SLOT
+from fivenines.drills.durability import SORT_KEY
 from fivenines.drills.environment import StoreApi
 from fivenines.drills.scenario import DrillTraffic
 from fivenines.drills.store_client import StoreResponse
@@ -88,7 +88,7 @@ class RecordingWorkload:
         await self._send(kind, key, next(self._urls))
 
     async def _send(self, kind: OperationKind, key: str, url: str) -> tuple[Operation, StoreResponse]:
-        operation = self.history.begin("witness", kind, pk=key, sk=SLOT, at=time.monotonic())
+        operation = self.history.begin("witness", kind, pk=key, sk=SORT_KEY, at=time.monotonic())
         if kind in (OperationKind.PUT, OperationKind.PUT_IF):
             operation.value = f"{self._run}-{operation.number}"
         if kind is OperationKind.PUT_IF:
@@ -98,7 +98,7 @@ class RecordingWorkload:
         return operation, response
 
     def _build_request(self, operation: Operation) -> tuple[str, dict[str, Any]]:
-        key = {"pk": {"S": operation.pk}, "sk": {"S": SLOT}}
+        key = {"pk": {"S": operation.pk}, "sk": {"S": SORT_KEY}}
         parameters: dict[str, Any] = {"TableName": self._traffic.table}
         if operation.kind in (OperationKind.READ, OperationKind.EVENTUAL_READ):
             return "GetItem", parameters | {"Key": key, "ConsistentRead": operation.kind is OperationKind.READ}
@@ -124,10 +124,10 @@ class RecordingWorkload:
             certainly_not_applied = not response.sent or response.error in _REJECTION_ERRORS
             operation.outcome = OperationOutcome.FAILED if certainly_not_applied else OperationOutcome.UNKNOWN
             return
-        operation.seen = {SLOT: _value_of(item)}
+        operation.seen = {SORT_KEY: _value_of(item)}
         if operation.kind is not OperationKind.EVENTUAL_READ:
             written = operation.kind in WRITES and operation.outcome is OperationOutcome.OK
-            self._last_known_values[operation.pk] = operation.value if written else operation.seen[SLOT]
+            self._last_known_values[operation.pk] = operation.value if written else operation.seen[SORT_KEY]
         if operation.kind in WRITES and operation.outcome is OperationOutcome.OK and response.partition is not None:
             self.successes.append((response.partition, response.at))
 
@@ -158,14 +158,14 @@ class RecordingWorkload:
             answered = strong.outcome is OperationOutcome.OK and all(
                 o.outcome is OperationOutcome.OK for o, _ in copies
             )
-            differing_values = {a.replica: o.seen.get(SLOT) for o, a in copies if o.seen != strong.seen}
+            differing_values = {a.replica: o.seen.get(SORT_KEY) for o, a in copies if o.seen != strong.seen}
             if answered and not differing_values:
                 return True, None
             if time.monotonic() > deadline:
                 shown = ", ".join(
                     f"{replica} shows {value or 'nothing'}" for replica, value in differing_values.items()
                 )
-                difference = f"{key}: the leader shows {strong.seen.get(SLOT) or 'nothing'}, {shown}"
+                difference = f"{key}: the leader shows {strong.seen.get(SORT_KEY) or 'nothing'}, {shown}"
                 return (
                     strong.outcome is OperationOutcome.OK,
                     difference if strong.outcome is OperationOutcome.OK else None,
@@ -175,7 +175,7 @@ class RecordingWorkload:
     async def delete_items(self) -> None:
         """Delete the items that the drill wrote, ignoring failures."""
         for key in self.keys:
-            parameters = {"TableName": self._traffic.table, "Key": {"pk": {"S": key}, "sk": {"S": SLOT}}}
+            parameters = {"TableName": self._traffic.table, "Key": {"pk": {"S": key}, "sk": {"S": SORT_KEY}}}
             await self._client.request(next(self._urls), "DeleteItem", parameters)
 
 

@@ -37,7 +37,7 @@ def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec,
 
     A witness region only votes in replication, so it runs nothing but the store's zones.
     """
-    zones = tuple(_zone_part(topology, index) for index in range(len(topology.zones)))
+    zones = tuple(_zone_component(topology, index) for index in range(len(topology.zones)))
     if is_witness(config):
         return zones
     dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
@@ -69,7 +69,7 @@ def monitoring_components(config: Config) -> tuple[ComponentSpec, ...]:
     )
 
 
-def _zone_part(topology: Topology, index: int) -> ComponentSpec:
+def _zone_component(topology: Topology, index: int) -> ComponentSpec:
     zone = topology.zones[index]
     listens = [zone.transport, zone.admin, *(node.metrics for node in zone.nodes)]
     for router in zone.routers:

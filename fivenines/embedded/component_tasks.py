@@ -23,7 +23,7 @@ class ComponentTasks(ComponentRunner):
         self._group = asyncio.TaskGroup()
 
     @abstractmethod
-    async def run(self, part: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+    async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
         """Run one component until it is cancelled, setting ``ready`` once it is ready."""
 
     @contextlib.asynccontextmanager
@@ -32,7 +32,7 @@ class ComponentTasks(ComponentRunner):
         config = self.resolve(reloader.config)
         async with self._group:
             try:
-                for component in self.parts(config):
+                for component in self.components(config):
                     await self.start(component, config)
                 async with reloader.serving(self):
                     yield
@@ -40,24 +40,24 @@ class ComponentTasks(ComponentRunner):
                 for name in reversed(list(self._tasks)):  # stop the canaries before the collector
                     await self._cancel_and_wait(name)
 
-    async def start(self, part: ComponentSpec, config: Config) -> None:
+    async def start(self, component: ComponentSpec, config: Config) -> None:
         """Start a component and wait a limited time for it to be ready.
 
         A timeout is not an error: the component may be held up by the very outage that it has to report.
         """
         ready = asyncio.Event()
-        task = self._tasks[part.name] = asyncio.create_task(self.run(part, config, ready))
+        task = self._tasks[component.name] = asyncio.create_task(self.run(component, config, ready))
         task.add_done_callback(lambda _: ready.set())
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(READY_TIMEOUT_SECONDS):
                 await ready.wait()
         if task.done():
-            self._tasks.pop(part.name).result()
+            self._tasks.pop(component.name).result()
         self._group.create_task(_propagate_failure(task))
 
-    async def stop(self, part: ComponentSpec) -> None:
+    async def stop(self, component: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
-        await self._cancel_and_wait(part.name)
+        await self._cancel_and_wait(component.name)
 
     async def _cancel_and_wait(self, name: str) -> None:
         if task := self._tasks.get(name):

@@ -58,7 +58,7 @@ def find_problems(config: Config, tree: Node, files_of: Collection[str]) -> Iter
             yield f"{tree.file}:{lines[key]}: {key}: {problem}"
 
 
-def _walk_settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
+def _walk_settings(model: BaseModel, prefix: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
     """Yield (full key, model, field name, value) for each string and path that is set."""
     for name, value in model:
         if name not in model.model_fields_set:
@@ -67,7 +67,7 @@ def _walk_settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, 
             dict(enumerate(value)) if isinstance(value, tuple) else value if isinstance(value, dict) else {"": value}
         )
         for index, entry in entries.items():
-            key = f"{at}.{name}.{index}".removesuffix(".")
+            key = f"{prefix}.{name}.{index}".removesuffix(".")
             if isinstance(entry, BaseModel):
                 yield from _walk_settings(entry, key)
             elif isinstance(entry, str | Path):

@@ -94,42 +94,42 @@ class FaultControl:
         for name in active.plan.freeze:
             self._supervisor.thaw(name)
         await asyncio.gather(*(self._supervisor.release(name, fault_id) for name in active.plan.kill))
-        await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in active.plan.tell))
+        await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in active.plan.send_to))
         logger.info("fault_removed id=%s kind=%s", fault_id, active.fault.kind)
         return time.time()
 
-    async def resend_faults(self, part: str) -> None:
+    async def resend_faults(self, process_name: str) -> None:
         """Send a process that has just started all the active faults that apply to it."""
         for active in self.active():
-            if part in active.plan.tell:
+            if process_name in active.plan.send_to:
                 with contextlib.suppress(FaultRefused):
-                    await self._send_fault(part, active.id, active.fault)
+                    await self._send_fault(process_name, active.id, active.fault)
 
     async def _send_to_all(self, fault_id: str, fault: Fault, fault_plan: FaultPlan) -> None:
         """Send the fault to the running processes in its plan; if one rejects it, withdraw it from all of them."""
-        running = [name for name in fault_plan.tell if self._supervisor.children[name].running]
+        running = [name for name in fault_plan.send_to if self._supervisor.children[name].running]
         try:
             await asyncio.gather(*(self._send_fault(name, fault_id, fault) for name in running))
         except FaultRefused:
             await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in running))
             raise
 
-    def _url(self, part: str) -> str:
-        return self._supervisor.children[part].part.ready_url.removesuffix("/ready") + "/faults"
+    def _faults_url(self, process_name: str) -> str:
+        return self._supervisor.children[process_name].spec.ready_url.removesuffix("/ready") + "/faults"
 
-    async def _send_fault(self, part: str, fault_id: str, fault: Fault) -> None:
+    async def _send_fault(self, process_name: str, fault_id: str, fault: Fault) -> None:
         body = {"id": fault_id, "fault": fault.as_told()}
         try:
-            async with self._session() as session, session.post(self._url(part), json=body) as response:
+            async with self._session() as session, session.post(self._faults_url(process_name), json=body) as response:
                 if response.status >= 400:
-                    raise FaultRefused(f"{part} refused the fault: {(await response.text())[:300]}")
+                    raise FaultRefused(f"{process_name} refused the fault: {(await response.text())[:300]}")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            raise FaultRefused(f"{part} does not answer: {error or type(error).__name__}") from error
+            raise FaultRefused(f"{process_name} does not answer: {error or type(error).__name__}") from error
 
-    async def _withdraw_fault(self, part: str, fault_id: str) -> None:
+    async def _withdraw_fault(self, process_name: str, fault_id: str) -> None:
         # Errors can be ignored: a process that is down has lost its faults anyway.
         with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
-            async with self._session() as session, session.delete(f"{self._url(part)}/{fault_id}"):
+            async with self._session() as session, session.delete(f"{self._faults_url(process_name)}/{fault_id}"):
                 pass
 
     def _session(self) -> aiohttp.ClientSession:

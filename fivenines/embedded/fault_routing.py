@@ -24,7 +24,7 @@ class FaultPlan:
     kill: tuple[str, ...] = ()
     freeze: tuple[str, ...] = ()
     restart: tuple[str, ...] = ()
-    tell: tuple[str, ...] = ()
+    send_to: tuple[str, ...] = ()
     """The processes that receive the fault through their admin API."""
 
 
@@ -55,18 +55,18 @@ def _select_processes(fault: Fault, config: Config, topology: Topology) -> Fault
     if fault.kind is FaultKind.COLLECTOR_DOWN:
         return FaultPlan(kill=("collector",))
     if fault.kind is FaultKind.LOAD:
-        return FaultPlan(tell=("traffic",))
+        return FaultPlan(send_to=("traffic",))
     if fault.kind is FaultKind.DNS:
-        return FaultPlan(tell=("dns",))
+        return FaultPlan(send_to=("dns",))
     if fault.kind in _NETWORK:
-        return FaultPlan(tell=(*zones, *canaries))
+        return FaultPlan(send_to=(*zones, *canaries))
     if fault.canary:
-        return FaultPlan(tell=(f"canary-{fault.canary.rsplit('-', 2)[0]}",))
+        return FaultPlan(send_to=(f"canary-{fault.canary.rsplit('-', 2)[0]}",))
     if fault.zone:
         return _zone_plan(fault, fault.zone)
     if not places_of(fault.kind) or (fault.endpoint and fault.kind in _SENT_TO_ALL_ZONES):
-        return FaultPlan(tell=zones)
-    return FaultPlan(tell=(f"zone-{topology.zone_of(fault.node or fault.router or '')}",))
+        return FaultPlan(send_to=zones)
+    return FaultPlan(send_to=(f"zone-{topology.zone_of(fault.node or fault.router or '')}",))
 
 
 def _zone_plan(fault: Fault, zone: str) -> FaultPlan:
@@ -81,7 +81,7 @@ def _zone_plan(fault: Fault, zone: str) -> FaultPlan:
         case FaultKind.RESTART:
             return FaultPlan(restart=(store_process,))
         case _:
-            return FaultPlan(tell=(store_process,))
+            return FaultPlan(send_to=(store_process,))
 
 
 def _check_targets(fault: Fault, config: Config, topology: Topology) -> None:

@@ -62,7 +62,7 @@ class _MonitoringComponents(ComponentTasks):
             raise ReloadRejected("services is empty; to watch nothing, stop fivenines")
         return resolve_monitoring(config, config.state_dir.resolve())
 
-    def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
+    def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         probes = (
             config.canary.checks or config.canary.endpoints
         )  # without probes, only the services' own counters are read
@@ -71,10 +71,10 @@ class _MonitoringComponents(ComponentTasks):
     def save(self, given: Config, resolved: Config) -> None:
         save(resolved.state_dir, given, resolved)
 
-    async def run(self, part: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+    async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
         async def run_component(started: asyncio.Event) -> None:
-            await component_coroutine(part.kind, config, part.zone, started)
+            await component_coroutine(component.kind, config, component.zone, started)
 
         # Canaries get their own event loop. The alarm engine can block the shared loop with computation, and a canary
         # that is stalled like that marks its own results as untrusted.
-        await (run_in_own_loop(run_component, ready) if part.kind == "canary" else run_component(ready))
+        await (run_in_own_loop(run_component, ready) if component.kind == "canary" else run_component(ready))

@@ -57,10 +57,10 @@ def check_state(data_dir: Path) -> None:
         raise StartupConflict(str(error)) from error
 
 
-def check_ports(parts: tuple[ComponentSpec, ...]) -> None:
+def check_ports(components: tuple[ComponentSpec, ...]) -> None:
     """Raise :class:`StartupConflict` listing each address in use, the component that needs it and, if known, its holder."""
     addresses_in_use = [
-        (component.name, address) for component in parts for address in component.listens if not _is_free(address)
+        (component.name, address) for component in components for address in component.listens if not _is_free(address)
     ]
     if not addresses_in_use:
         return

@@ -18,20 +18,20 @@ class RegionFaults:
     """
 
     def __init__(self, config: Config) -> None:
-        self._first = config.cluster.region
+        self._default_region = config.cluster.region
         self._clients = {
             name: ControlClient(region_config.state_dir) for name, region_config in region_configs(config).items()
         }
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
         """Inject a fault in its region, as :meth:`ControlClient.add` does."""
-        region = fault.region or self._first
+        region = fault.region or self._default_region
         return self._with_region_prefix(region, await self._client(region).add(fault, lasts))
 
     async def remove(self, fault_id: str) -> dict[str, Any]:
         """Remove a fault from the region that its id names."""
         region, _, local_id = fault_id.rpartition("/")
-        region = region or self._first
+        region = region or self._default_region
         return self._with_region_prefix(region, await self._client(region).remove(local_id))
 
     async def faults(self) -> list[dict[str, Any]]:
@@ -48,4 +48,4 @@ class RegionFaults:
         return self._clients[region]
 
     def _with_region_prefix(self, region: str, response: dict[str, Any]) -> dict[str, Any]:
-        return response if region == self._first else response | {"id": f"{region}/{response['id']}"}
+        return response if region == self._default_region else response | {"id": f"{region}/{response['id']}"}

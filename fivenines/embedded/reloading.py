@@ -62,15 +62,15 @@ class ComponentRunner(ABC):
         """Return ``config`` with the derived values filled in; raise :class:`ReloadRejected` if it cannot be used."""
 
     @abstractmethod
-    def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
+    def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         """Return the components to run, in startup order."""
 
     @abstractmethod
-    async def start(self, part: ComponentSpec, config: Config, /) -> None:
+    async def start(self, component: ComponentSpec, config: Config, /) -> None:
         """Start a component; raise whatever prevents it from starting."""
 
     @abstractmethod
-    async def stop(self, part: ComponentSpec) -> None:
+    async def stop(self, component: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
 
     def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single component saves nothing
@@ -97,7 +97,7 @@ class Reloader:
     ) -> None:
         self.config, self._settings = config, comparable_settings(config)
         self._path = path or default_file() or Path("fivenines.yaml")
-        self._amend, self._print_progress = amend, say
+        self._apply_overrides, self._print_progress = amend, say
         self._hangup = asyncio.Event()
         self._lock = asyncio.Lock()
 
@@ -106,16 +106,16 @@ class Reloader:
         self._hangup = install_sighup_handler()
 
     @contextlib.asynccontextmanager
-    async def serving(self, running: ComponentRunner) -> AsyncIterator[None]:
+    async def serving(self, runner: ComponentRunner) -> AsyncIterator[None]:
         """Reload on SIGHUP and on requests to the reload socket, for the duration of the block.
 
         If the old settings also fail to start during a rollback, that error ends the block.
         """
-        running.report(successful=True)
+        runner.report(successful=True)
         tasks: set[asyncio.Task[ReloadOutcome | None]] = set()
 
         async def handle_request(request: ReloadRequest) -> ReloadOutcome | None:
-            task = group.create_task(self._handle_request(running, request))
+            task = group.create_task(self._handle_request(runner, request))
             tasks.add(task)
             task.add_done_callback(tasks.discard)
             return await task
@@ -123,66 +123,66 @@ class Reloader:
         async def on_sighup() -> None:
             while await self._hangup.wait():
                 self._hangup.clear()
-                await self._handle_request(running, ReloadRequest())
+                await self._handle_request(runner, ReloadRequest())
 
         async with (
             asyncio.TaskGroup() as group,
-            serve_reload_socket(self.config.state_dir, running.name, handle_request),
+            serve_reload_socket(self.config.state_dir, runner.name, handle_request),
         ):
             tasks.add(group.create_task(on_sighup()))
             yield
             for task in tasks:
                 task.cancel()
 
-    async def _handle_request(self, running: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
+    async def _handle_request(self, runner: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
         if request.file not in (None, str(self._path.resolve())):
             return None
         async with self._lock:
             try:
-                outcome = await self._reload(running, apply=request.apply)
+                outcome = await self._reload(runner, apply=request.apply)
             except ReloadRejected as rejection:
-                outcome = ReloadOutcome(running.name, os.getpid(), problems=str(rejection).splitlines())
+                outcome = ReloadOutcome(runner.name, os.getpid(), problems=str(rejection).splitlines())
         if request.apply or outcome.problems:
             logger.log(logging.ERROR if outcome.problems else logging.INFO, "%s", outcome)
             with contextlib.suppress(OSError):  # a full disk or a closed terminal must not end the monitoring
-                running.report(successful=not outcome.problems)
+                runner.report(successful=not outcome.problems)
                 if self._print_progress is not None:
                     self._print_progress(str(outcome))
         return outcome
 
-    async def _reload(self, running: ComponentRunner, *, apply: bool) -> ReloadOutcome:
+    async def _reload(self, runner: ComponentRunner, *, apply: bool) -> ReloadOutcome:
         try:
-            new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, running)
+            new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, runner)
         except Exception as error:  # whatever is wrong with the new file, keep the old settings
             raise ReloadRejected(_error_message(error)) from error
         if not apply:
-            return ReloadOutcome(running.name, os.getpid(), keys)
+            return ReloadOutcome(runner.name, os.getpid(), keys)
         try:
-            restarted = await _restart_sections(running, self.config, new_config, sections)
+            restarted = await _restart_sections(runner, self.config, new_config, sections)
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config, self._settings = new_config, comparable_settings(new_config)
-            return ReloadOutcome(running.name, os.getpid(), keys, restarted)
+            return ReloadOutcome(runner.name, os.getpid(), keys, restarted)
         gc.collect()  # closes the files and locks of a partly constructed component
-        await _restart_sections(running, new_config, self.config, sections, rollback=True)
+        await _restart_sections(runner, new_config, self.config, sections, rollback=True)
         raise ReloadRejected(reason)
 
-    def _load_and_validate(self, running: ComponentRunner) -> tuple[Config, list[str], set[str]]:
+    def _load_and_validate(self, runner: ComponentRunner) -> tuple[Config, list[str], set[str]]:
         """Validate the file; return its configuration, the relevant changed keys, and the sections to restart."""
         from fivenines.embedded.config_files import find_problems  # noqa: PLC0415 -- imports the canary package
 
         text, name = read_config_text(self._path), str(self._path)
-        new_config = self._amend(parse(text, name))
+        new_config = self._apply_overrides(parse(text, name))
         if not text.strip():
             raise ConfigError(f"{self._path} is empty; is it still being written?")
-        old, new = running.resolve(self.config), running.resolve(new_config)
-        own_sections = {component.section for component in (*running.parts(old), *running.parts(new))}
+        old, new = runner.resolve(self.config), runner.resolve(new_config)
+        own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(self._settings, comparable_settings(new_config)),
             {"state_dir", "services", "notify", *own_sections},
         )
-        problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, running.fixed)]
+        problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
         if problems:
             raise ReloadRejected("\n".join(problems))
@@ -195,23 +195,23 @@ class Reloader:
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if problems := list(find_problems(new_config, parse_document(text, name), sections)):
             raise ReloadRejected("\n".join(problems))
-        preflight.check_new_ports(running.parts(old), running.parts(new))
+        preflight.check_new_ports(runner.components(old), runner.components(new))
         return new_config, keys if sections else [], sections
 
 
 async def _restart_sections(
-    running: ComponentRunner, old: Config, new: Config, sections: set[str], *, rollback: bool = False
+    runner: ComponentRunner, old: Config, new: Config, sections: set[str], *, rollback: bool = False
 ) -> list[str]:
     """Stop the components of ``sections``, start them with the configuration ``new``, and return their names."""
-    resolved = running.resolve(new)
+    resolved = runner.resolve(new)
     with contextlib.suppress(*([OSError] if rollback else [])):  # a full disk may be the reason for the rollback
-        running.save(new, resolved)
-    starting = [component for component in running.parts(resolved) if component.section in sections]
-    stopping = [component for component in running.parts(running.resolve(old)) if component.section in sections]
+        runner.save(new, resolved)
+    starting = [component for component in runner.components(resolved) if component.section in sections]
+    stopping = [component for component in runner.components(runner.resolve(old)) if component.section in sections]
     for component in reversed([*starting, *stopping]):
-        await running.stop(component)
+        await runner.stop(component)
     for component in starting:
-        await running.start(component, resolved)
+        await runner.start(component, resolved)
     return [component.name for component in starting]
 
 

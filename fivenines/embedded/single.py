@@ -18,20 +18,23 @@ class _SingleComponent(ComponentTasks):
         super().__init__()
         self.name = "-".join(filter(None, (kind, region, zone)))
         self._region = region
-        self._part = ComponentSpec(self.name, kind, zone, "", 0)
+        self._default_spec = ComponentSpec(self.name, kind, zone, "", 0)
 
     def resolve(self, config: Config) -> Config:
         return config
 
-    def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
+    def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         return (
-            next((component for component in monitoring_components(config) if component.name == self.name), self._part),
+            next(
+                (component for component in monitoring_components(config) if component.name == self.name),
+                self._default_spec,
+            ),
         )
 
-    async def run(self, part: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+    async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
         if self._region is not None:
             config = config.model_copy(update={"cluster": config.cluster.in_region(self._region)})
-        coroutine = component_coroutine(part.kind, config, part.zone, ready)
+        coroutine = component_coroutine(component.kind, config, component.zone, ready)
         tune_gc()
         await coroutine
 

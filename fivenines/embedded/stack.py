@@ -87,7 +87,7 @@ class Stack:
         waiting = {
             name
             for name, child in children.items()
-            if child.part.wave == 0 and child.part.kind not in ("cfa", "console")
+            if child.spec.wave == 0 and child.spec.kind not in ("cfa", "console")
         }
         progress(f"starting {len(waiting)} parts: {', '.join(sorted(waiting))}")
         while waiting:
@@ -99,7 +99,7 @@ class Stack:
 
     async def _start_second_wave(self, progress: Progress) -> None:
         for name, child in self.supervisor.children.items():
-            if child.part.wave == 1:
+            if child.spec.wave == 1:
                 await self.supervisor.start(name)
         progress("starting canaries and sample traffic; waiting for every cell's first answer")
         url = f"http://{self.config.console.host}:{self.config.console.port}/api/health"
@@ -215,7 +215,7 @@ def _assemble(config: Config, topology: Topology) -> Stack:
 async def _start(stack: Stack, progress: Progress) -> None:
     children = stack.supervisor.children
     timeout_seconds = READY_TIMEOUT_SECONDS * len(stack.config.cluster.region_names)
-    await asyncio.gather(*(stack.supervisor.start(name) for name, child in children.items() if child.part.wave == 0))
+    await asyncio.gather(*(stack.supervisor.start(name) for name, child in children.items() if child.spec.wave == 0))
     try:
         await stack.until_ready(progress, timeout_seconds)
     except TimeoutError as error:

@@ -46,7 +46,7 @@ class _SupervisedComponents(ComponentRunner):
             raise ReloadRejected("services cannot be added beside the bundled store; restart for them")
         return _resolve_for_stack(config, self._stack)
 
-    def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
+    def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         return stack_components(config, self._stack.topology)
 
     def save(self, given: Config, resolved: Config) -> None:
@@ -64,18 +64,18 @@ class _SupervisedComponents(ComponentRunner):
         else:
             marker.touch()
 
-    async def stop(self, part: ComponentSpec) -> None:
-        await asyncio.gather(*(stack.supervisor.shut_down(part.name, HOLDER) for stack in self._monitored_stacks))
+    async def stop(self, component: ComponentSpec) -> None:
+        await asyncio.gather(*(stack.supervisor.shut_down(component.name, HOLDER) for stack in self._monitored_stacks))
 
-    async def start(self, part: ComponentSpec, _config: Config) -> None:
-        await _start(self._stack, part)
+    async def start(self, component: ComponentSpec, _config: Config) -> None:
+        await _start(self._stack, component)
         for stack in self._monitored_stacks[1:]:
             await _start(
                 stack,
                 next(
                     candidate
                     for candidate in stack_components(stack.config, stack.topology)
-                    if candidate.name == part.name
+                    if candidate.name == component.name
                 ),
             )
 
@@ -84,18 +84,18 @@ def _resolve_for_stack(config: Config, stack: Stack) -> Config:
     return with_default_hooks(resolve(config, stack.topology, stack.config.state_dir))
 
 
-async def _start(stack: Stack, part: ComponentSpec) -> None:
+async def _start(stack: Stack, component: ComponentSpec) -> None:
     """Start a component and wait until its readiness URL responds with any status.
 
     It does not wait for status 200, because an outage may keep the component from becoming ready. A component that an
     injected fault keeps down stays down.
     """
     supervisor = stack.supervisor
-    child = supervisor.children[part.name]
-    child.part, restarts = part, child.restarts
-    await supervisor.release(part.name, HOLDER)
+    child = supervisor.children[component.name]
+    child.spec, restarts = component, child.restarts
+    await supervisor.release(component.name, HOLDER)
     async with asyncio.timeout(READY_TIMEOUT_SECONDS):
-        while not child.holders and await http_status(part.ready_url) is None:
+        while not child.holders and await http_status(component.ready_url) is None:
             if child.restarts > restarts:
-                raise ChildProcessError(supervisor.failure_summary(part.name).strip())
+                raise ChildProcessError(supervisor.failure_summary(component.name).strip())
             await asyncio.sleep(READY_POLL_SECONDS)

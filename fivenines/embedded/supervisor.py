@@ -37,7 +37,7 @@ class ChildProcess:
     becoming ready. ``log_start`` is the log offset at which this process began writing.
     """
 
-    part: ComponentSpec
+    spec: ComponentSpec
     process: asyncio.subprocess.Process | None = None
     holders: set[str] = field(default_factory=set)
     ready_at: float | None = None
@@ -59,8 +59,8 @@ class ChildProcess:
 class Supervisor:
     """Keeps each component's process running, unless a fault or reload keeps it down."""
 
-    def __init__(self, parts: tuple[ComponentSpec, ...], config_file: Path, logs_dir: Path) -> None:
-        self.children = {component.name: ChildProcess(component) for component in parts}
+    def __init__(self, components: tuple[ComponentSpec, ...], config_file: Path, logs_dir: Path) -> None:
+        self.children = {component.name: ChildProcess(component) for component in components}
         self.on_ready: Callable[[str], None] = lambda _name: None
         self._config_file = config_file
         self._logs_dir = logs_dir
@@ -73,10 +73,10 @@ class Supervisor:
         child = self.children[name]
         if self._stopping or child.running or child.holders:
             return
-        arguments = ["-m", "fivenines.embedded.part", child.part.kind, "--config", str(self._config_file)]
+        arguments = ["-m", "fivenines.embedded.part", child.spec.kind, "--config", str(self._config_file)]
         arguments += ["--parent-pipe", str(self._pipe_read)]
-        if child.part.zone:
-            arguments += ["--zone", child.part.zone]
+        if child.spec.zone:
+            arguments += ["--zone", child.spec.zone]
         child.ready_at = None
         with self._open_log(name) as log:
             child.process = await asyncio.create_subprocess_exec(
@@ -122,18 +122,18 @@ class Supervisor:
             return
         child.restarts += 1
         delay = min(0.5 * 2 ** min(child.restarts - 1, 4), 5.0)
-        logger.warning("part_ended part=%s code=%s restart_in_seconds=%.1f", child.part.name, code, delay)
+        logger.warning("part_ended part=%s code=%s restart_in_seconds=%.1f", child.spec.name, code, delay)
         await asyncio.sleep(delay)
-        await self.start(child.part.name)
+        await self.start(child.spec.name)
 
     async def _report_ready(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
         """Poll the readiness URL until it returns 200 or the process exits; on 200, call ``on_ready``."""
         while process.returncode is None:
-            status = await http_status(child.part.ready_url)
+            status = await http_status(child.spec.ready_url)
             child.refused = status == INSUFFICIENT_STORAGE
             if status == 200:
                 child.ready_at = time.time()
-                self.on_ready(child.part.name)
+                self.on_ready(child.spec.name)
                 return
             await asyncio.sleep(READY_POLL_SECONDS)
 
@@ -183,7 +183,7 @@ class Supervisor:
         try:
             await asyncio.wait_for(process.wait(), STOP_TIMEOUT_SECONDS)
         except TimeoutError:
-            logger.warning("part_did_not_stop part=%s; killed", child.part.name)
+            logger.warning("part_did_not_stop part=%s; killed", child.spec.name)
             _signal(child, signal.SIGKILL)
             await process.wait()
 

@@ -47,7 +47,7 @@ class SampleApplication:
         secret = secrets.read(config.secret_access_key_file) or ""
         self._signer = Signer(config.access_key_id, secret, "local")
         self._random = random.Random(seed)
-        self._events = events
+        self._event_sink = events
         self.calls = {"ok": 0, "throttled": 0, "failed": 0}
 
     async def call(
@@ -59,7 +59,7 @@ class SampleApplication:
         writes must not count as customer traffic.
         """
         body = json.dumps(parameters).encode()
-        sink = self._events if reported else None
+        sink = self._event_sink if reported else None
         at, began = time.time(), time.monotonic()
         for _ in range(attempts):
             request = SdkRequest(
@@ -167,7 +167,7 @@ class _TrafficAdminApi:
     def __init__(self, access: AccessPolicy, applications: list[SampleApplication], loader: SampleApplication) -> None:
         self._access = access
         self._applications = applications
-        self._loader = loader
+        self._load_application = loader
         self._loads: dict[str, asyncio.Task[None]] = {}
 
     def application(self) -> web.Application:
@@ -194,7 +194,7 @@ class _TrafficAdminApi:
             raise RequestRejected(400, "malformed", "send JSON in UTF-8, with id and fault") from error
         if kind != "load":
             return web.json_response({"error": "only load"}, status=422)
-        self._loads[name] = asyncio.create_task(generate_load(self._loader, body["fault"]))
+        self._loads[name] = asyncio.create_task(generate_load(self._load_application, body["fault"]))
         return web.json_response({"in_force_at": time.time()})
 
     async def _remove(self, request: web.Request) -> web.StreamResponse:

@@ -52,7 +52,7 @@ class ListenerOptions:
     cancel_on_hangup: bool = False
     on_dropped: Callable[[str], None] = lambda _reason: None
     """Called with the reason when a connection is closed as ``idle`` or refused as ``too_many``."""
-    on_answer: Callable[[web.BaseRequest, int], None] = lambda _request, _status: None
+    on_response: Callable[[web.BaseRequest, int], None] = lambda _request, _status: None
 
 
 @contextlib.asynccontextmanager
@@ -130,7 +130,7 @@ class _Connection(web.RequestHandler):
         super().connection_lost(exc)
 
     def log_access(self, request: web.BaseRequest, response: web.StreamResponse, time: float | None) -> None:  # noqa: ARG002
-        self._listener.options.on_answer(request, response.status)
+        self._listener.options.on_response(request, response.status)
 
     def handle_error(
         self, request: web.BaseRequest, status: int = 500, exc: BaseException | None = None, message: str | None = None
@@ -159,15 +159,15 @@ class _Listener:
         app.on_response_prepare.append(self._add_headers)
         self.runner = web.AppRunner(app, shutdown_timeout=1.0, handler_cancellation=options.cancel_on_hangup)
 
-    def accept(self, bound: socket.socket) -> None:
+    def accept(self, server_socket: socket.socket) -> None:
         """Accept one connection per loop iteration, so that evictions and first reads keep up with new arrivals."""
         try:
-            accepted, _ = bound.accept()
+            accepted, _ = server_socket.accept()
         except OSError as error:
             if error.errno in (errno.EMFILE, errno.ENFILE) and not self._evict_connection():
                 logger.warning("cannot accept connections: %s", error.strerror)
-                self.loop.remove_reader(bound)
-                self.loop.call_later(1.0, self._resume, bound)
+                self.loop.remove_reader(server_socket)
+                self.loop.call_later(1.0, self._resume, server_socket)
             return
         accepted.setblocking(False)
         if self._is_full() and not self._evict_connection():
@@ -183,9 +183,9 @@ class _Listener:
         self._opening.add(task)
         task.add_done_callback(self._opening.discard)
 
-    def _resume(self, bound: socket.socket) -> None:
-        if bound.fileno() >= 0:
-            self.loop.add_reader(bound, self.accept, bound)
+    def _resume(self, server_socket: socket.socket) -> None:
+        if server_socket.fileno() >= 0:
+            self.loop.add_reader(server_socket, self.accept, server_socket)
 
     def _is_full(self) -> bool:
         """Return True if this listener is at its connection limit or has used its share of the file descriptors.

@@ -34,7 +34,7 @@ class SchemaShape:
     def __init__(self, schemas: Iterable[Schema] = (), definitions: Schema | None = None, setting: str = "") -> None:
         self.setting, self._definitions = setting, definitions or {}
         self._choices = list(self._flatten_choices(schemas))
-        self._below: dict[str | None, SchemaShape] = {}
+        self._children: dict[str | None, SchemaShape] = {}
         self.types = {choice.get("type") for choice in self._choices} - {"null"}
         self.keys = frozenset(key for choice in self._choices for key in choice.get("properties", ()))
         self.per_second = _units_per_second(setting) if "number" in self.types else None
@@ -52,14 +52,14 @@ class SchemaShape:
     def child(self, key: str | int) -> "SchemaShape":
         """Return the shape of a key's value, or of a list's entries."""
         name = str(key) if key in self.keys else "" if isinstance(key, str) else None
-        if name not in self._below:
+        if name not in self._children:
             other = "items" if name is None else "additionalProperties"
             candidates = (
                 choice.get("properties", {}).get(name) if name else choice.get(other) for choice in self._choices
             )
             schemas = [schema for schema in candidates if isinstance(schema, dict)]
-            self._below[name] = SchemaShape(schemas, self._definitions, name or self.setting)
-        return self._below[name]
+            self._children[name] = SchemaShape(schemas, self._definitions, name or self.setting)
+        return self._children[name]
 
     def keys_of(self, kinds: Iterable[object]) -> frozenset[str]:
         """Return the allowed keys, leaving out alternatives whose ``kind`` is not in ``kinds``."""

@@ -252,16 +252,16 @@ class _Cursor:
     """Reads a frame's arrays in sequence, never beyond the frame's end."""
 
     def __init__(self, data: memoryview, at: int, end: int) -> None:
-        self._data, self.at, self._end = data, at, end
+        self._data, self.offset, self._end = data, at, end
 
     def read_array(self, count: int, dtype: "np.dtype[Any]") -> NDArray[Any]:
         size = count * dtype.itemsize
-        if count < 0 or size > self._end - self.at:
+        if count < 0 or size > self._end - self.offset:
             raise FrameError(
-                f"byte {self.at}: an array of {count} × {dtype.itemsize} bytes does not fit into its frame"
+                f"byte {self.offset}: an array of {count} × {dtype.itemsize} bytes does not fit into its frame"
             )
-        array = np.frombuffer(self._data, dtype, count, self.at)
-        self.at += size + -size % 8
+        array = np.frombuffer(self._data, dtype, count, self.offset)
+        self.offset += size + -size % 8
         return array
 
 
@@ -331,7 +331,7 @@ def _read_increments(header: Counts | Told, cursor: _Cursor) -> Frame:
             values = cursor.read_array(section.count, _DTYPES[section.width])
             numbers = _read_numbers(cursor, section.count, section.first)
         increments.append(Increments(section.place, numbers, values))
-    return Frame(header, np.empty(0, _U4), tuple(increments), (), cursor.at)
+    return Frame(header, np.empty(0, _U4), tuple(increments), (), cursor.offset)
 
 
 def _read_names(header: Names, cursor: _Cursor) -> Frame:
@@ -339,7 +339,7 @@ def _read_names(header: Names, cursor: _Cursor) -> Frame:
         raise FrameError(f"count: {header.count}, at most {MAX_NAMES}")
     numbers = _read_numbers(cursor, header.count, header.first)
     columns = tuple(_read_texts(column, header.count, cursor) for column in header.columns)
-    return Frame(header, numbers, (), columns, cursor.at)
+    return Frame(header, numbers, (), columns, cursor.offset)
 
 
 def _read_texts(column: Column, count: int, cursor: _Cursor) -> Texts:

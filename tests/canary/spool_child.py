@@ -38,7 +38,7 @@ async def main(folder: Path, url: str) -> None:
     record = os.open(folder / "record", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
     began = time.time()
     way.report_absence(config, host, 1, began)
-    os.write(record, f"life {way.told_until or began} {began}\n".encode())
+    os.write(record, f"life {way.reported_until or began} {began}\n".encode())
     reporting = asyncio.create_task(reporter.run())
     while True:
         at = time.time()

@@ -38,7 +38,7 @@ def test_every_reason_it_names_exists() -> None:
         other_zones={"b": EchoResult.SILENT, "c": EchoResult.SILENT},
         lag_ms=1e9,
         clock_offset_ms=1e9,
-        fd_share=1.0,
+        fd_ratio=1.0,
     )
     named = set(re.findall(r"`([a-z]+_[a-z_]+)`", TEXT))
     fields = set(re.findall(r"^ +-? ?([a-z_]+):", TEXT, re.MULTILINE)) | set(CanaryConfig.model_fields)

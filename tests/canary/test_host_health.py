@@ -19,7 +19,7 @@ def check(**changes: object) -> SelfCheckResult:
         (check(own_zone=EchoResult.REFUSED), "control_echo_failed"),
         (check(other_zones={"az2": EchoResult.SILENT, "az3": EchoResult.SILENT}), "zones_unreachable"),
         (check(clock_offset_ms=-3000.0), "clock_offset"),
-        (check(fd_share=0.95), "fd_exhausted"),
+        (check(fd_ratio=0.95), "fd_exhausted"),
     ],
 )
 def test_two_failures_in_a_row_recuse(bad: SelfCheckResult, reason: str) -> None:

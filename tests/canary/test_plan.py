@@ -16,7 +16,7 @@ from canary.schedule.plan import (
     cells,
     groups,
     hosts,
-    is_second_turn,
+    is_delete_cycle,
     item_kind,
     item_prefix,
     key_index,
@@ -120,7 +120,7 @@ def test_reads_meet_own_brief_and_every_other_zones_items_with_every_key(rank: i
 def test_writers_put_and_delete_the_brief_item_in_turns(keys: int) -> None:
     """Writes never touch another zone's item; the brief item of each key is put, then deleted, then put."""
     turns = [
-        (key_index(tick, 0, 0, keys), is_second_turn(tick, keys))
+        (key_index(tick, 0, 0, keys), is_delete_cycle(tick, keys))
         for tick in range(keys * 16)
         if item_kind(OperationClass.WRITE, tick, keys) is ItemKind.BRIEF
     ]

@@ -97,14 +97,14 @@ class Canary:
             self.endpoint,
             Connection.POOLED,
             0,
-            lambda host: requests.request(asked.question, host, self.signer, time(), call_id="x"),
+            lambda host: requests.request(asked.request, host, self.signer, time(), call_id="x"),
             monotonic() + 5,
         )
         trace = await self.asker.attempt(request)
         verdict = verdict_of(asked, trace)
-        asked.ended(not verdict.reason, trace.ended)
+        asked.on_end(not verdict.reason, trace.ended)
         assert not verdict.reason, (verdict, trace.body)
-        return asked.question.target.rpartition(".")[2], verdict.reason
+        return asked.request.target.rpartition(".")[2], verdict.reason
 
 
 @pytest.mark.slow

@@ -20,4 +20,4 @@ if __name__ == "__main__":
         data_dir=Path(data_dir),
         destinations=(Destination(kind="webhook", url=webhook),),
     )
-    asyncio.run(server.run(config, None, server.Ports(judgement=ScriptedJudgement)))
+    asyncio.run(server.run(config, None, server.Ports(evaluator_class=ScriptedJudgement)))

@@ -23,4 +23,4 @@ if __name__ == "__main__":
         destinations=(Destination(kind="webhook", url=webhook),),
         pair=Pair(name=name, peer=f"http://127.77.7.1:{peer}", token_file=Path(token_file), lease_seconds=2),
     )
-    asyncio.run(server.run(config, None, server.Ports(judgement=ScriptedJudgement)))
+    asyncio.run(server.run(config, None, server.Ports(evaluator_class=ScriptedJudgement)))

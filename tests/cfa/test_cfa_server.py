@@ -40,7 +40,7 @@ async def test_a_page_travels_from_the_feed_to_log_webhook_and_api(tmp_path: Pat
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         config = config_for(tmp_path, feed_url, Destination(kind="webhook", url=f"{hook_url}/hook"))
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(judgement=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
             await ready.wait()
             assert (await get(config, "/ready"))[0] == 503
             collector.append(entry(1), entry(2, "trigger", "one"), entry(3, "ticket", "two"))
@@ -104,7 +104,7 @@ async def test_a_black_hole_delays_nothing_else(tmp_path: Path, hole: str) -> No
             settings = config_for(tmp_path / str(number), feed_url, Destination(kind="webhook", url=good_url), *places)
             collector.entries.clear()
             ready = asyncio.Event()
-            async with running(server.run(settings, ready, server.Ports(judgement=ScriptedJudgement))):
+            async with running(server.run(settings, ready, server.Ports(evaluator_class=ScriptedJudgement))):
                 await ready.wait()
                 collector.append(entry(1))
                 began = time.monotonic()
@@ -124,7 +124,7 @@ async def test_bad_requests_are_refused_politely(tmp_path: Path) -> None:
     async with serving(FakeCollector().application()) as feed_url:
         config = config_for(tmp_path, feed_url)
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(judgement=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
             await ready.wait()
             answers = [
                 await get(config, path)
@@ -151,4 +151,4 @@ async def test_a_port_in_use_is_an_error_at_once(tmp_path: Path) -> None:
             taken.bind((config.host, config.port))
             taken.listen()
             with pytest.raises(OSError, match="address already in use"):
-                await server.run(config, None, server.Ports(judgement=ScriptedJudgement))
+                await server.run(config, None, server.Ports(evaluator_class=ScriptedJudgement))

@@ -40,8 +40,8 @@ def judged(entries: list[FeedEntry]) -> Evaluator:
 
 
 def counted(judgement: Evaluator) -> Any:
-    judgement.intake.windows.advance(judgement.at)
-    return judgement.intake.windows.sums.sum(axis=(0, 1, 2)).tolist()
+    judgement.statistics.windows.advance(judgement.at)
+    return judgement.statistics.windows.sums.sum(axis=(0, 1, 2)).tolist()
 
 
 CALM = [(i, reading("az2-canary-1", START + i, good=5)) for i in range(10)]
@@ -57,15 +57,15 @@ def test_windows_and_matrix_are_the_same_with_and_without_a_burst() -> None:
     """Extra samples taken because of a failure would make every availability look worse than it was."""
     without, with_burst = judged(feed(*FAILED)), judged(feed(*BURST))
     assert counted(without) == counted(with_burst)
-    rows = [{**row, "at": 0} for row in with_burst.intake.matrix.view(START + 11, 1e-4)]
-    assert rows == [{**row, "at": 0} for row in without.intake.matrix.view(START + 11, 1e-4)]
+    rows = [{**row, "at": 0} for row in with_burst.statistics.matrix.view(START + 11, 1e-4)]
+    assert rows == [{**row, "at": 0} for row in without.statistics.matrix.view(START + 11, 1e-4)]
 
 
 def test_a_confirming_failure_is_evidence() -> None:
     """Another host's failure weighs more than none; a confirming success weighs for the place."""
-    alone = judged(feed(*FAILED)).intake.evidence.log_evidence().max()
-    confirmed = judged(feed(*FAILED, BURST[-2])).intake.evidence.log_evidence().max()
-    contradicted = judged(feed(*FAILED, BURST[-1])).intake.evidence.log_evidence().max()
+    alone = judged(feed(*FAILED)).statistics.evidence.log_evidence().max()
+    confirmed = judged(feed(*FAILED, BURST[-2])).statistics.evidence.log_evidence().max()
+    contradicted = judged(feed(*FAILED, BURST[-1])).statistics.evidence.log_evidence().max()
     assert contradicted <= alone < confirmed
 
 
@@ -73,8 +73,8 @@ def test_taking_a_hosts_word_back_takes_nothing_from_windows_that_was_never_in_t
     """A recused host's confirming attempts were not counted, so they are not subtracted."""
     judgement = judged(feed(*BURST))
     before = counted(judgement)
-    rows = judgement.intake.attempts.rows()
-    judgement.intake.retract(rows[rows["confirm"]])
+    rows = judgement.statistics.attempts.rows()
+    judgement.statistics.retract(rows[rows["confirm"]])
     assert counted(judgement) == before
 
 
@@ -82,5 +82,7 @@ def test_a_snapshot_remembers_which_attempts_were_asked_for() -> None:
     """And goes on from there."""
     judgement = judged(feed(*BURST))
     again = Evaluator.restore(CfaConfig(), judgement.snapshot())
-    assert again.intake.attempts.rows()["confirm"].tolist() == judgement.intake.attempts.rows()["confirm"].tolist()
-    assert any(again.intake.attempts.rows()["confirm"])
+    assert (
+        again.statistics.attempts.rows()["confirm"].tolist() == judgement.statistics.attempts.rows()["confirm"].tolist()
+    )
+    assert any(again.statistics.attempts.rows()["confirm"])

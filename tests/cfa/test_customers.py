@@ -55,7 +55,7 @@ def test_calls_and_customers_are_not_taken_for_servers_or_attempts(vantage: Vant
     judgement.step(entry(1000.0, Level.CALL, good=3, bad=7, vantage=vantage))
     assert not judgement.servers.recent_counts
     assert "server" not in {str(VANTAGES[one]) for one in judgement.counters.counter_set.table_index.vantage}
-    assert len(judgement.intake.attempts.rows()) == 0
+    assert len(judgement.statistics.attempts.rows()) == 0
 
 
 def test_what_was_not_heard_of_customers_is_told_and_is_no_unwatched_minute() -> None:

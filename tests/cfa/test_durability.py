@@ -48,7 +48,7 @@ class Story:
         for _ in range(seconds):
             self.at += 1
             found = self.detector.evaluate(self.at, self.incidents.open.get(self.detector.key))
-            self.events += self.incidents.apply(found) if found else []
+            self.events += self.incidents.record(found) if found else []
         return [(e.event, e.notify, e.incident.severity, e.incident.scope) for e in self.events]
 
 

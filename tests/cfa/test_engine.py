@@ -179,7 +179,7 @@ async def test_a_farewell_snapshot_makes_the_next_start_immediate(tmp_path: Path
     with StateStore(tmp_path / "s") as store:
         await live_once(store, ListFeed(TIMELINE))
         second = await live_once(store, ListFeed(TIMELINE))
-        assert second.entries == 0
+        assert second.entries_evaluated == 0
         assert second.responding_cells == {("az1", "standard", "write", "fresh")}
 
 
@@ -206,7 +206,7 @@ async def test_a_gap_is_jumped_and_counted(tmp_path: Path) -> None:
     with StateStore(tmp_path / "s") as store:
         await live_once(store, ListFeed(TIMELINE[:1]))
         engine = await live_once(store, Gapped([one for one in TIMELINE if one.cursor in (5, 6, 9, 10, 11)]))
-        assert (engine.gaps, engine.cursor) == (1, 11)
+        assert (engine.feed_gaps, engine.cursor) == (1, 11)
 
 
 async def test_another_ledger_is_read_from_its_beginning(tmp_path: Path) -> None:
@@ -221,7 +221,7 @@ async def test_another_ledger_is_read_from_its_beginning(tmp_path: Path) -> None
     with StateStore(tmp_path / "s") as store:
         await live_once(store, ListFeed([entry(900), entry(901, "trigger", "one")]))
         engine = await live_once(store, Reborn([entry(1), entry(2, "resolve", "one")]), _snapshot_due=_never)
-        assert (engine.gaps, engine.cursor) == (1, 2)
+        assert (engine.feed_gaps, engine.cursor) == (1, 2)
         assert told(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
         assert store.committed_cursor() == 2
 

@@ -53,7 +53,7 @@ def test_it_is_one_ticket_from_the_first_warning_to_the_renewal_and_the_service_
     judgement = Evaluator.restore(CfaConfig(), judgement.snapshot())
     for second in range(1, 60):
         assert judgement.step(answered(second, ends=None if second % 3 else ENDS)) == []
-    good, bad, excluded = np.moveaxis(judgement.intake.windows.sums, -1, 0)[:3]
+    good, bad, excluded = np.moveaxis(judgement.statistics.windows.sums, -1, 0)[:3]
     assert good.max() == 60
     assert not bad.any()
     assert not excluded.any()

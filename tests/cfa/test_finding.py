@@ -17,7 +17,13 @@ T = 1_764_000_000.0
 
 def failed(kind: str = "zone", **given: object) -> FailureBreakdown:
     """Ten failures that ended while waiting, unless told otherwise."""
-    known: dict = {"failures": 10, "wrong": 0, "phases": {"wait": 10}, "reasons": {"deadline": 10}, "fates": {}}
+    known: dict = {
+        "failures": 10,
+        "wrong": 0,
+        "phases": {"wait": 10},
+        "reasons": {"deadline": 10},
+        "router_outcomes": {},
+    }
     return FailureBreakdown(kind=kind, **{**known, **given})
 
 
@@ -30,10 +36,10 @@ def failed(kind: str = "zone", **given: object) -> FailureBreakdown:
         ("unknown", failed(), "unknown"),
         ("ok", failed(phases={"dns": 10}, reasons={"dns_empty": 10}), "never_arrived"),
         ("unknown", failed(phases={"tcp": 6, "wait": 4}), "never_arrived"),
-        ("ok", failed(fates={"not_seen": 7, "unknown": 3}), "never_arrived"),
-        ("ok", failed(fates={"not_seen": 3, "seen_late": 6}), "gray_failure"),
-        ("ok", failed(fates={"seen_and_refused": 9}), "gray_failure"),
-        ("ok", failed(fates={"seen_and_failed": 9}), "outage"),
+        ("ok", failed(router_outcomes={"not_seen": 7, "unknown": 3}), "never_arrived"),
+        ("ok", failed(router_outcomes={"not_seen": 3, "seen_late": 6}), "gray_failure"),
+        ("ok", failed(router_outcomes={"seen_and_refused": 9}), "gray_failure"),
+        ("ok", failed(router_outcomes={"seen_and_failed": 9}), "outage"),
         ("ok", failed(phases={"http": 10}, reasons={"http_503": 10}), "outage"),
         ("ok", failed(phases={"http": 10}, reasons={"http_400": 10}), "gray_failure"),
         ("bad", failed(wrong=2), "correctness"),

@@ -300,7 +300,7 @@ async def test_no_drill_beside_a_real_page(tmp_path: Path) -> None:
     async with serving(collector.application()) as feed_url:
         config = config_for(tmp_path, feed_url)
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(judgement=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
             await ready.wait()
             collector.append(entry(1), entry(2, "trigger", "one"))
             await eventually((tmp_path / "pages.log").exists)

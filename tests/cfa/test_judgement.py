@@ -171,7 +171,7 @@ def test_what_never_counted_is_not_taken_back() -> None:
     world = World()
     world.recusals += [(10.0, 40.0, "az1-canary-1"), (42.0, 50.0, "az1-canary-1")]
     judgement, _ = fed(world.run(60))
-    assert judgement.intake.windows.sums.min() == 0
+    assert judgement.statistics.windows.sums.min() == 0
 
 
 @pytest.mark.slow
@@ -191,14 +191,14 @@ def test_what_was_never_counted_is_not_taken_back() -> None:
     world = World()
     world.recusals += [(10.0, 20.0, "az1-canary-1"), (25.0, 35.0, "az1-canary-1")]
     judgement, _ = fed(world.run(45))
-    assert judgement.intake.windows.sums.min() == 0
+    assert judgement.statistics.windows.sums.min() == 0
     assert all(row["windows"]["5m"]["good"] > 0 for row in judgement.availability(judgement.at))  # type: ignore[index]
 
 
 def test_a_snapshot_with_less_than_nothing_has_a_status() -> None:
     """Earlier versions could take counts back twice: such a window is unobserved, and the rest is shown."""
     judgement, _ = fed(World().run(5))
-    judgement.intake.windows.sums[0] = -3
+    judgement.statistics.windows.sums[0] = -3
     rows = Evaluator.restore(CfaConfig(), judgement.snapshot()).availability(judgement.at)
     assert {row["windows"]["5m"]["verdict"] for row in rows} == {"unobserved"}  # type: ignore[index]
 

@@ -261,7 +261,7 @@ async def test_a_gap_in_one_feed_is_jumped(tmp_path: Path) -> None:
         feeds = halves(1)
         feeds["b"].gone = 2
         engine = await live(store, feeds, 10)
-        assert engine.entries == 10
+        assert engine.entries_evaluated == 10
 
 
 async def test_nobody_answers(tmp_path: Path) -> None:

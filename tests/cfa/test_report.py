@@ -303,7 +303,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
     async with serving(collector.application()) as url:
         config = CfaConfig(host="127.77.7.1", port=port, collector=url, data_dir=tmp_path / "cfa")
         ready, api = asyncio.Event(), f"http://127.77.7.1:{port}"
-        async with running(server.run(config, ready, server.Ports(judgement=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
             await ready.wait()
             await eventually(lambda: collector.reads > 1)
             paths = write_report(await fetch_report(api, "2026-W46"), ("csv", "html", "json"), tmp_path / "out")

@@ -92,7 +92,7 @@ async def test_pages_go_out_while_a_task_beside_the_judging_fails(
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         config = config_for(tmp_path, feed_url, Destination(kind="webhook", url=f"{hook_url}/hook"))
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(judgement=ScriptedJudgement))) as judging:
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))) as judging:
             await ready.wait()
             collector.append(entry(1))
             log = tmp_path / "pages.log"
@@ -123,7 +123,7 @@ async def test_a_courier_that_fails_holds_up_no_other(tmp_path: Path, monkeypatc
         places = [Destination(kind="webhook", url=f"{hook_url}/{name}") for name in ("one", "two")]
         config = config_for(tmp_path, feed_url, *places)
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(judgement=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
             await ready.wait()
             collector.append(entry(1), entry(2, "trigger", "one"))
             await eventually(lambda: receiver.got)

@@ -28,7 +28,7 @@ def test_only_the_wanted_family_is_read() -> None:
     """Counters of the family with their labels as written; start time and build say which life it is."""
     read = exposition.read(PAGE, ROUTER_FAMILY)
     assert list(read.counters.values()) == [12.0, 1000.0]
-    assert len(read.life) == 2
+    assert len(read.identity_lines) == 2
     assert exposition.read(PAGE, NODE_FAMILY).counters == {}
 
 

@@ -123,7 +123,7 @@ async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: LedgerRe
         for entry in codec.decode_feed(b"[" + b",".join((await reader.feed(cursor, 1000))[1]) + b"]"):
             judgement.step(entry)
             cursor = entry.cursor
-        return int(judgement.intake.windows.sums[-1, 0].sum(axis=0)[BAD])
+        return int(judgement.statistics.windows.sums[-1, 0].sum(axis=0)[BAD])
 
     def seal() -> list[tuple[int, int]]:
         return ledger.seal(at=now, after_seconds=600, reopened=True, limit=1000)
@@ -262,7 +262,7 @@ def test_a_ledger_of_the_first_schema_is_read_on(tmp_path: Path) -> None:
     ledger = Ledger(tmp_path)
     heard(ledger, 1, NOW)
     assert seal_all(ledger) == [(NOW, 2)]
-    assert dict(ledger.names.all())[1] == make_series()
+    assert dict(ledger.series_registry.all())[1] == make_series()
     ledger.close()
     with sqlite3.connect(database_path(tmp_path)) as database:
         assert database.execute("PRAGMA user_version").fetchone() == (schema.VERSION,)

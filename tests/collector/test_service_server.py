@@ -33,7 +33,7 @@ class Ledger:
         self.at += 2
         said = self.server.read(text, self.at)
         if is_written:
-            said.keep()
+            said.commit()
             for reading in said.readings:
                 part = self.counts.setdefault(reading.series.table, {})
                 for outcome, count in reading.counts.items():

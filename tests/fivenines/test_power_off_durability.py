@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from fivenines.drills.durability import (
-    SLOT,
+    SORT_KEY,
     find_lost_writes,
     find_unlinearizable_keys,
     find_unwritten_values,
@@ -21,10 +21,18 @@ def op(
 ) -> Operation:
     """An operation on one key. ``seen``: what its answer showed."""
     operation = Operation(
-        0, "c", OperationKind(kind), "k", SLOT, called, value, returned_at=returned, outcome=OperationOutcome(outcome)
+        0,
+        "c",
+        OperationKind(kind),
+        "k",
+        SORT_KEY,
+        called,
+        value,
+        returned_at=returned,
+        outcome=OperationOutcome(outcome),
     )
     if outcome in ("ok", "condition_false"):
-        operation.seen = {SLOT: seen}
+        operation.seen = {SORT_KEY: seen}
     return operation
 
 

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from fivenines.drills.durability import SLOT
+from fivenines.drills.durability import SORT_KEY
 from fivenines.simulation.checkers.history import (
     UNRETURNED,
     WRITES,
@@ -30,7 +30,7 @@ KINDS = (
 
 def made(operation: Operation, state: str | None) -> tuple[bool, str | None]:
     """Whether the operation can take effect in ``state`` with the answer that it had, and the state after it."""
-    if operation.seen and operation.seen[SLOT] != state:
+    if operation.seen and operation.seen[SORT_KEY] != state:
         return False, state
     if operation.kind is OperationKind.READ or operation.outcome is OperationOutcome.CONDITION_FALSE:
         return True, state
@@ -62,7 +62,7 @@ def some_history(chance: random.Random) -> list[Operation]:
     history = History()
     for number in range(5):
         called = chance.randrange(7)
-        operation = history.begin("c", chance.choice(KINDS), pk="k", sk=SLOT, at=called)
+        operation = history.begin("c", chance.choice(KINDS), pk="k", sk=SORT_KEY, at=called)
         if operation.kind in (OperationKind.PUT, OperationKind.PUT_IF):
             operation.value = f"v{number}"
         operation.expected = chance.choice([None, "v0", "v1"]) if operation.kind is OperationKind.PUT_IF else None
@@ -70,7 +70,7 @@ def some_history(chance: random.Random) -> list[Operation]:
         if operation.outcome is OperationOutcome.OK:
             operation.returned_at = called + 1 + chance.randrange(4)
             operation.seen = {
-                SLOT: operation.expected
+                SORT_KEY: operation.expected
                 if operation.kind is OperationKind.PUT_IF
                 else chance.choice([None, None, "v0", "v1", "v2"])
             }
@@ -85,7 +85,7 @@ def test_the_search_agrees_with_trying_every_order() -> None:
         history = some_history(chance)
         expected = every_order(history)
         fine += expected
-        assert (check_linearizable(history, (SLOT,)) is None) is expected, [str(o) for o in history]
+        assert (check_linearizable(history, (SORT_KEY,)) is None) is expected, [str(o) for o in history]
     assert 100 < fine < 1100
 
 
@@ -94,7 +94,7 @@ def lived(chance: random.Random, count: int) -> list[Operation]:
     history, state = History(), None
     for number in range(count):
         at = float(number)
-        operation = history.begin("c", chance.choice(KINDS), pk="k", sk=SLOT, at=at - chance.random() * 3)
+        operation = history.begin("c", chance.choice(KINDS), pk="k", sk=SORT_KEY, at=at - chance.random() * 3)
         if operation.kind in (OperationKind.PUT, OperationKind.PUT_IF):
             operation.value = f"v{number}"
         operation.expected = chance.choice([state, "other"]) if operation.kind is OperationKind.PUT_IF else None
@@ -107,7 +107,7 @@ def lived(chance: random.Random, count: int) -> list[Operation]:
         operation.returned_at = at + chance.random() * 3
         operation.outcome, operation.seen = (
             OperationOutcome.OK if holds else OperationOutcome.CONDITION_FALSE,
-            {SLOT: state},
+            {SORT_KEY: state},
         )
         state = operation.value if writes else state
     return sorted(history.operations, key=lambda o: o.called_at)
@@ -119,18 +119,18 @@ def test_a_long_life_is_judged_quickly_whether_it_is_right_or_wrong() -> None:
     started = time.thread_time()
     for seed in range(5):
         history = lived(random.Random(seed), 1000)
-        assert check_linearizable(history, (SLOT,)) is None
+        assert check_linearizable(history, (SORT_KEY,)) is None
         stale = Operation(
             1000,
             "c",
             OperationKind.READ,
             "k",
-            SLOT,
+            SORT_KEY,
             1010.0,
             returned_at=1011.0,
             outcome=OperationOutcome.OK,
-            seen={SLOT: "v1"},
+            seen={SORT_KEY: "v1"},
         )
         assert stale.returned_at < UNRETURNED
-        assert check_linearizable([*history, stale], (SLOT,)) is not None
+        assert check_linearizable([*history, stale], (SORT_KEY,)) is not None
     assert time.thread_time() - started < 30.0

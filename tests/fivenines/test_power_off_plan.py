@@ -38,10 +38,10 @@ def test_never_more_than_one_zone_is_without_power(seed: int) -> None:
     storms = plans(seed)
     assert sum(storm.pause + storm.lasts for storm in storms) <= 600.0
     for storm in storms:
-        places = [each.place for each in storm.power_offs]
+        places = [each.name for each in storm.power_offs]
         assert len({place[:3] for place in places}) == 1
         assert len(set(places)) == len(places) <= 3
-        assert {each.what for each in storm.power_offs} in ({"zone"}, {"node"})
+        assert {each.target_kind for each in storm.power_offs} in ({"zone"}, {"node"})
         assert all(5.0 <= each.lasts <= 25.0 for each in storm.power_offs)
         assert 0.2 <= storm.pause <= 20.0
         # The storm never goes calm in between: nodes fall while the first one is down.
@@ -52,10 +52,10 @@ def test_ten_minutes_have_zones_nodes_several_nodes_and_pauses_too_short_for_com
     """Every plan of ten minutes tries hard: whole zones, single nodes, several at once, and zones soon after each other."""
     for seed in range(10):
         storms = plans(seed)
-        kinds = {(storm.power_offs[0].what, len(storm.power_offs) > 1) for storm in storms}
+        kinds = {(storm.power_offs[0].target_kind, len(storm.power_offs) > 1) for storm in storms}
         assert kinds == {("zone", False), ("node", False), ("node", True)}
         assert len(storms) >= 15
-        places = [(storm.power_offs[0].place[:3], storm.pause) for storm in storms]
+        places = [(storm.power_offs[0].name[:3], storm.pause) for storm in storms]
         assert any(a[0] != b[0] and b[1] < 2.0 for a, b in itertools.pairwise(places))
 
 

@@ -38,7 +38,7 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     server = ServiceServer(counters, counters.targets[0], ServiceComponents(counters))
     for at, page in enumerate(pages):
         said = server.read(page, at)
-        said.keep()
+        said.commit()
     return {one.series.software_version: sum(one.counts.values()) for one in said.readings}
 
 

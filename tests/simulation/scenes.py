@@ -50,7 +50,7 @@ class Scene:
     @property
     def elections(self):
         """How many were won so far."""
-        return self.world.watch.agreement.elections
+        return self.world.checkers.agreement.elections
 
     async def start(self):
         """Switch everything on, and wait until the table serves."""

@@ -68,7 +68,7 @@ async def night(folder: Path) -> dict[str, int]:
         }
     )
     ports = Ports(
-        judgement=ScriptedJudgement,
+        evaluator_class=ScriptedJudgement,
         collectors=collectors,
         destinations=lambda _: [Place(name, told) for name in ("log", "oncall", "chat", "boss")],
         clock=time.time,

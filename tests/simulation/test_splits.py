@@ -185,21 +185,21 @@ async def test_a_large_partition_is_halved_by_bytes_up_to_the_cap(s):
 @scene
 async def test_a_refused_split_leaves_the_old_format(s):
     """Nothing is split, and a downgrade stays possible, beside an older zone, without a zone, and with splits turned off."""
-    s.world.reads["az3"] = OLDEST
+    s.world.readable_formats["az3"] = OLDEST
     await s.world.restart("az3")
     await s.seconds(3)
     await plan(s)
     await s.world.zones_off("az3")
     await s.seconds(5)
     await plan(s)
-    s.world.reads["az3"] = NEWEST
+    s.world.readable_formats["az3"] = NEWEST
     await s.world.zone_on("az3")
     await s.seconds(3)
     configure(s, enabled=False)
     await plan(s)
     await settled(s, "0")
     assert {decision for _, decision in decisions(s)} == {"older_version", "zone_unavailable", "disabled"}
-    assert set(s.world.marks.values()) == {OLDEST}
+    assert set(s.world.written_formats.values()) == {OLDEST}
 
 
 @pytest.mark.slow

@@ -51,7 +51,7 @@ def promising(seed, mutation):
     """How many strikes of a seed could show the bug: the test looks there first, among the same two hundred seeds."""
     if seed == KNOWN_SEED.get(mutation):
         return float("inf")
-    return sum(strike.trouble in SHOWN_BY.get(mutation, ()) for strike in draw_options(seed).strikes)
+    return sum(strike.kind in SHOWN_BY.get(mutation, ()) for strike in draw_options(seed).faults)
 
 
 KNOWN_SEED = {
@@ -148,4 +148,4 @@ def test_options_are_drawn_before_anything_happens():
     for seed in range(50):
         chosen = draw_options(seed)
         assert chosen == draw_options(seed)
-        assert all(strike.at + strike.seconds < RUN_SECONDS for strike in chosen.strikes)
+        assert all(strike.at + strike.seconds < RUN_SECONDS for strike in chosen.faults)

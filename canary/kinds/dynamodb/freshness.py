@@ -19,7 +19,7 @@ class Freshness:
         self._limit = limit_seconds
         self._first_seen: dict[str, tuple[float | None, float]] = {}
         self._stale: set[str] = set()
-        self._warned = float("-inf")
+        self._warned_at = float("-inf")
 
     def read(self, source: str, written: float | None, *, wall: float, at: float) -> None:
         """Record a read of the heartbeat of the region ``source``.
@@ -40,7 +40,7 @@ class Freshness:
 
     def warning(self, at: float) -> Verdict | None:
         """Return a warning that names the stale regions, for a successful probe to carry to the alarm engine."""
-        if not self._stale or at - self._warned < WARNING_GAP_SECONDS:
+        if not self._stale or at - self._warned_at < WARNING_GAP_SECONDS:
             return None
-        self._warned = at
+        self._warned_at = at
         return failed("replica_stale", Phase.SEMANTIC, ", ".join(sorted(self._stale)))

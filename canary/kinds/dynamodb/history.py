@@ -48,7 +48,7 @@ class Fact(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(slots=True)
 class _ItemHistory:
-    attempted: int = 0
+    last_attempted: int = 0
     pending: dict[int, tuple[float, int, bool]] = field(default_factory=dict)
     """By version: the write's start time, its floor, and True if it is a delete."""
     brief: bool = False
@@ -83,8 +83,8 @@ class WriteHistory:
     ) -> None:
         self._boot = boot
         self._began = began
-        self._age = eventual_age_seconds
-        self._next = first_version
+        self._eventual_age = eventual_age_seconds
+        self._version = first_version
         self._items: dict[ItemKey, _ItemHistory] = {}
 
     # --- writes of our own ------------------------------------------------------------------------------------------------
@@ -96,18 +96,18 @@ class WriteHistory:
 
         ``brief`` marks items that are deleted periodically. Only those may be missing after they were written.
         """
-        self._next += 1
+        self._version += 1
         items = [self._items.get(key) or self._items.setdefault(key, _ItemHistory(brief=brief)) for key in keys]
         floors = [self._begin(item, at, deletes=deletes) for item in items]
-        return ItemValue(self._next, self._boot, min(floors), written_ms, self._settled(at))
+        return ItemValue(self._version, self._boot, min(floors), written_ms, self._settled(at))
 
     def _begin(self, item: _ItemHistory, at: float, *, deletes: bool) -> int:
         self._expire_pending(item, at)
-        floor = min(item.pending, default=self._next)
-        item.attempted = self._next
-        item.pending[self._next] = (at, floor, deletes)
+        floor = min(item.pending, default=self._version)
+        item.last_attempted = self._version
+        item.pending[self._version] = (at, floor, deletes)
         if deletes:
-            item.last_delete = self._next
+            item.last_delete = self._version
         return floor
 
     def end_write(self, *keys: ItemKey, version: int, acknowledged: bool, at: float) -> None:
@@ -137,10 +137,10 @@ class WriteHistory:
         facts = item.facts
         if facts and fact.version <= facts[-1].version:
             return
-        gap = self._age / _FACTS_PER_BOUND
+        gap = self._eventual_age / _FACTS_PER_BOUND
         if len(facts) >= 2 and facts[-1].since - facts[-2].since < gap:
             facts = facts[:-1]
-        while len(facts) > 1 and facts[1].since + 2 * self._age < fact.since:
+        while len(facts) > 1 and facts[1].since + 2 * self._eventual_age < fact.since:
             facts = facts[1:]
         item.facts = (*facts, fact)
 
@@ -152,23 +152,35 @@ class WriteHistory:
         return ReadBaseline(at, item.facts if item else ())
 
     def end_read(
-        self, key: ItemKey, before: ReadBaseline, value: ItemValue | None, *, strong: bool, at: float, own: bool = True
+        self,
+        key: ItemKey,
+        baseline: ReadBaseline,
+        value: ItemValue | None,
+        *,
+        strong: bool,
+        at: float,
+        own: bool = True,
     ) -> WrongResponse | None:
         """Check a read's result, and return None if it may be right. ``own`` means that this host writes the item."""
         item = self._items.get(key)
-        if own and value is not None and value.boot == self._boot and value.version > (item.attempted if item else 0):
+        if (
+            own
+            and value is not None
+            and value.boot == self._boot
+            and value.version > (item.last_attempted if item else 0)
+        ):
             return WrongResponse(
                 "wrong_value", f"version {value.version} was never written, the last is {_last_attempted(item)}"
             )
         wrong = None
         if value is None or (
-            before.facts and value.version < before.facts[-1].floor
+            baseline.facts and value.version < baseline.facts[-1].floor
         ):  # floors only grow, so any other version satisfies all facts
-            applicable_facts = [f for f in before.facts if strong or f.since + self._age < before.at]
+            applicable_facts = [f for f in baseline.facts if strong or f.since + self._eventual_age < baseline.at]
             wrong = (
-                self._check_missing(item, applicable_facts, before, strong=strong)
+                self._check_missing(item, applicable_facts, baseline, strong=strong)
                 if value is None
-                else _check_stale(value, applicable_facts, before)
+                else _check_stale(value, applicable_facts, baseline)
             )
         if wrong is None and value is not None and not own:
             self._add_fact(
@@ -178,7 +190,7 @@ class WriteHistory:
         return wrong
 
     def _check_missing(
-        self, item: _ItemHistory | None, applicable_facts: list[Fact], before: ReadBaseline, *, strong: bool
+        self, item: _ItemHistory | None, applicable_facts: list[Fact], baseline: ReadBaseline, *, strong: bool
     ) -> WrongResponse | None:
         """Check a read that found no item: valid if none is known to exist or the last write may be a delete."""
         if item is None or not applicable_facts:
@@ -187,28 +199,29 @@ class WriteHistory:
         if newest.deletes or item.last_delete >= newest.floor > 0 or (item.brief and not newest.settled):
             return None
         reason = "lost_write" if strong else "stale_read"
-        return WrongResponse(reason, f"no item, {newest.version} was there {_age_ms(newest, before)} ms before")
+        return WrongResponse(reason, f"no item, {newest.version} was there {_age_ms(newest, baseline)} ms before")
 
 
 def _last_attempted(item: _ItemHistory | None) -> int:
-    return item.attempted if item else 0
+    return item.last_attempted if item else 0
 
 
-def _age_ms(fact: Fact, before: ReadBaseline) -> int:
-    return round((before.at - fact.since) * 1000)
+def _age_ms(fact: Fact, baseline: ReadBaseline) -> int:
+    return round((baseline.at - fact.since) * 1000)
 
 
-def _check_stale(value: ItemValue, applicable_facts: list[Fact], before: ReadBaseline) -> WrongResponse | None:
+def _check_stale(value: ItemValue, applicable_facts: list[Fact], baseline: ReadBaseline) -> WrongResponse | None:
     newer = list(_contradicting_facts(value, applicable_facts))
     if not newer:
         return None
     first, last = newer[0], newer[-1]
     if last.deletes:
         return WrongResponse(
-            "resurrected_delete", f"version {value.version}, deleted by {last.version} {_age_ms(last, before)} ms ago"
+            "resurrected_delete", f"version {value.version}, deleted by {last.version} {_age_ms(last, baseline)} ms ago"
         )
     return WrongResponse(
-        "stale_read", f"stale by {_age_ms(first, before)} ms: version {value.version}, {last.version} was there before"
+        "stale_read",
+        f"stale by {_age_ms(first, baseline)} ms: version {value.version}, {last.version} was there before",
     )
 
 

@@ -48,21 +48,21 @@ class HostComponents:
 
     config: CanaryConfig
     host: Host
-    everyone: tuple[Host, ...]
+    all_hosts: tuple[Host, ...]
     history: WriteHistory
     resolver: Resolver
     pool: ConnectionPool
-    asker: HttpClient
+    client: HttpClient
     clock: Clock
-    stores: tuple[ProbedTable, ...]
+    tables: tuple[ProbedTable, ...]
     network: Network
     recorder: Recorder
     quarantine: Quarantine
     confirmer: Confirmer
     close_watch: CloseWatch
     rechecks: Rechecks
-    confirmations: Sequence[ConfirmationSource]
-    way: ResultTransport
+    confirmation_sources: Sequence[ConfirmationSource]
+    transport: ResultTransport
     reporter: Reporter
     selfcheck: SelfCheckRunner
     metrics: Metrics

@@ -48,9 +48,9 @@ class KeyDiscovery:
         self._signer = signer
         self._clock = clock
         self._turn = 0
-        self._contradicted = asyncio.Event()
-        self._split = False
-        self._known: dict[str, str | None] = {}
+        self._partition_changed = asyncio.Event()
+        self._may_have_split = False
+        self._partition_by_key: dict[str, str | None] = {}
         self.problem = "not asked yet"
         """The reason that no keys have been found yet."""
         self.keys: tuple[PartitionKey, ...] = ()
@@ -61,9 +61,9 @@ class KeyDiscovery:
 
     def observe_partition(self, pk: str, partition: str | None) -> None:
         """Trigger rediscovery if a response places ``pk`` in a different partition than expected."""
-        if partition is not None and self._known.get(pk, partition) != partition:
-            self._split = True
-            self._contradicted.set()
+        if partition is not None and self._partition_by_key.get(pk, partition) != partition:
+            self._may_have_split = True
+            self._partition_changed.set()
 
     async def run(self) -> None:
         """Discover the keys, and repeat that periodically or when a key turns up in another partition.
@@ -71,17 +71,17 @@ class KeyDiscovery:
         The period is shorter while some partitions have no key.
         """
         while True:
-            self._contradicted.clear()
+            self._partition_changed.clear()
             self._adopt(await self._discover())
             await asyncio.sleep(RELEARN_GAP_SECONDS)
-            missing = self._reports_partitions and len(self.keys) < self._config.partitions and not self._split
+            missing = self._reports_partitions and len(self.keys) < self._config.partitions and not self._may_have_split
             try:
                 async with asyncio.timeout(INCOMPLETE_GAP_SECONDS if missing else SEARCH_GAP_SECONDS):
-                    await self._contradicted.wait()
+                    await self._partition_changed.wait()
             except TimeoutError:
                 # After a split, our key may stay in the half that keeps the old name. No response would then reveal the
                 # new partition, so search for it.
-                self._split = self._reports_partitions
+                self._may_have_split = self._reports_partitions
                 logger.debug("%d partitions have a key; looking again", len(self.keys))
 
     @property
@@ -93,7 +93,7 @@ class KeyDiscovery:
         if keys != self.keys:
             logger.info("keys for %d partitions of table %s", len(keys), self._table.label)
         self.keys = keys
-        self._known = {key.pk: key.partition for key in keys}
+        self._partition_by_key = {key.pk: key.partition for key in keys}
         self.planned.set()
         self.found.set()
 
@@ -101,13 +101,13 @@ class KeyDiscovery:
         key_by_partition: dict[str, PartitionKey] = {}
         number = fruitless = 0
         while should_keep_searching(
-            len(key_by_partition), fruitless=fruitless, wanted=None if self._split else self._config.partitions
+            len(key_by_partition), fruitless=fruitless, wanted=None if self._may_have_split else self._config.partitions
         ):
             pk = candidate_key(number)
             partition = await self._partition_of(pk)
             if partition is None:
                 return self._arbitrary_keys()
-            self._split = self._split or _SPLIT_PARTITION.fullmatch(partition) is not None
+            self._may_have_split = self._may_have_split or _SPLIT_PARTITION.fullmatch(partition) is not None
             fruitless = fruitless + 1 if partition in key_by_partition else 0
             key_by_partition.setdefault(partition, PartitionKey(pk, partition))
             number += 1

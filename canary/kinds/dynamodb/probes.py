@@ -20,7 +20,7 @@ from canary.schedule.plan import (
     Host,
     ItemKind,
     PartitionKey,
-    is_second_turn,
+    is_delete_cycle,
     item_kind,
     item_prefix,
     key_index,
@@ -39,10 +39,10 @@ class PendingOperation(msgspec.Struct, frozen=True):
     ``one_partition`` means that the request touches only the partition of ``key``.
     """
 
-    question: UnsignedRequest
+    request: UnsignedRequest
     key: PartitionKey
     check: Callable[[bytes, float], WrongResponse | None]
-    ended: Callable[[bool, float], None]
+    on_end: Callable[[bool, float], None]
     one_partition: bool
 
 
@@ -73,7 +73,7 @@ class OperationBuilder:
         self._history = history
         self._prefixes: dict[int, str] = {}
         """The sort key prefixes of this host's items, by cell index."""
-        self._makers: dict[OperationClass, Callable[[Cell, PartitionKey, ProbeTurn], PendingOperation]] = {
+        self._builders: dict[OperationClass, Callable[[Cell, PartitionKey, ProbeTurn], PendingOperation]] = {
             OperationClass.WRITE: self._write,
             OperationClass.STRONG_READ: self._read,
             OperationClass.EVENTUAL_READ: self._read,
@@ -86,9 +86,9 @@ class OperationBuilder:
     def build(self, cell: Cell, turn: ProbeTurn) -> PendingOperation:
         """Return the cell's operation for this turn. A write is pending from now on."""
         key = turn.key or turn.keys[key_index(turn.number, cell.index, self._host.rank, len(turn.keys))]
-        return self._makers[cell.operation](cell, key, turn)
+        return self._builders[cell.operation](cell, key, turn)
 
-    def _subject(self, cell: Cell, turn: ProbeTurn) -> ItemKind:
+    def _item_kind(self, cell: Cell, turn: ProbeTurn) -> ItemKind:
         return ItemKind.MAIN if turn.key else item_kind(cell.operation, turn.number, len(turn.keys))
 
     def _prefix(self, cell: Cell, host: Host | None = None) -> str:
@@ -100,9 +100,9 @@ class OperationBuilder:
         return known
 
     def _write(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
-        kind = self._subject(cell, turn)
+        kind = self._item_kind(cell, turn)
         brief = kind is ItemKind.BRIEF
-        deletes = brief and is_second_turn(turn.number, len(turn.keys))
+        deletes = brief and is_delete_cycle(turn.number, len(turn.keys))
         return self.write_item((key.pk, self._prefix(cell) + kind), key, turn, brief=brief, deletes=deletes)
 
     def write_item(
@@ -119,7 +119,7 @@ class OperationBuilder:
         return PendingOperation(request, key, _check_json_object, ended, one_partition=True)
 
     def _read(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
-        kind = self._subject(cell, turn)
+        kind = self._item_kind(cell, turn)
         other = peer(self._all_hosts, self._host, turn.number, len(turn.keys)) if kind is ItemKind.PEER else None
         name = ItemKind.BRIEF if kind is ItemKind.BRIEF else ItemKind.MAIN
         strong = cell.operation is OperationClass.STRONG_READ

@@ -20,9 +20,9 @@ T = TypeVar("T")
 class _HeldAttempt(NamedTuple, Generic[T]):
     at: float
     reason: str
-    wanted: str
+    rejected: str
     """The thing rejected: the key (or the clock), the table, or one operation."""
-    what: T
+    attempt: T
 
 
 class RejectionTracker(Generic[T]):
@@ -55,10 +55,10 @@ class RejectionTracker(Generic[T]):
         if target in self._accepted and not self._waiting:  # almost always
             return []
         now_accepted = {KEY, target} if target == LIST_TABLES else {KEY, TABLE, target}
-        settled = [held for held in self._waiting if held.at <= started_at and held.wanted in now_accepted]
+        settled = [held for held in self._waiting if held.at <= started_at and held.rejected in now_accepted]
         self._waiting = [held for held in self._waiting if held not in settled]
-        self._own_faults += [held for held in settled if held.wanted not in self._accepted]
-        store_faults = [held.what for held in settled if held.wanted in self._accepted]
+        self._own_faults += [held for held in settled if held.rejected not in self._accepted]
+        store_faults = [held.attempt for held in settled if held.rejected in self._accepted]
         self._accepted |= now_accepted
         return store_faults
 
@@ -69,6 +69,6 @@ class RejectionTracker(Generic[T]):
         for held in late:
             # If the key or the table is rejected, forget everything that was accepted. If one operation is forbidden,
             # forget only that operation.
-            self._accepted = self._accepted - {held.wanted} if held.wanted not in (KEY, TABLE) else set()
+            self._accepted = self._accepted - {held.rejected} if held.rejected not in (KEY, TABLE) else set()
         own_faults, self._own_faults = self._own_faults + late, []
-        return [(held.reason, held.what) for held in own_faults]
+        return [(held.reason, held.attempt) for held in own_faults]

@@ -15,31 +15,33 @@ PARTITION_KEY = "canary-heartbeat"
 """The sort key is the writer's region, so regions never write the same item."""
 
 
-async def exchange_heartbeats(parts: HostComponents, store: ProbedTable) -> None:
+async def exchange_heartbeats(components: HostComponents, probed_table: ProbedTable) -> None:
     """Write our heartbeat and read the other regions' every ``cadence_seconds``, until cancelled.
 
     A host that has failed its self-check (``recused``) pauses, because its clock may be wrong.
     """
-    await store.keys.found.wait()
-    table = store.table
-    for turn in itertools.count(parts.host.rank):
+    await probed_table.keys.found.wait()
+    table = probed_table.table
+    for turn in itertools.count(components.host.rank):
         async with asyncio.TaskGroup() as group:
-            if parts.selfcheck.recused:
-                store.freshness.ages.clear()
+            if components.selfcheck.recused:
+                probed_table.freshness.ages.clear()
             else:
-                beat = ItemValue(turn, parts.host.name, written_ms=int(parts.clock.wall() * 1000))
+                beat = ItemValue(turn, components.host.name, written_ms=int(components.clock.wall() * 1000))
                 write = requests.put(table.name, (PARTITION_KEY, table.key.region), beat)
-                group.create_task(send_uncounted(parts, store, write, turn))
+                group.create_task(send_uncounted(components, probed_table, write, turn))
                 for source in table.other_regions:
-                    group.create_task(_read_heartbeat(parts, store, source, turn))
-            await asyncio.sleep(parts.config.cadence_seconds)
+                    group.create_task(_read_heartbeat(components, probed_table, source, turn))
+            await asyncio.sleep(components.config.cadence_seconds)
 
 
-async def _read_heartbeat(parts: HostComponents, store: ProbedTable, source: str, turn: int) -> None:
-    key, wall, at = (PARTITION_KEY, source), parts.clock.wall(), monotonic()
-    if body := await send_uncounted(parts, store, requests.get(store.table.name, key, strong=False), turn):
+async def _read_heartbeat(components: HostComponents, probed_table: ProbedTable, source: str, turn: int) -> None:
+    key, wall, at = (PARTITION_KEY, source), components.clock.wall(), monotonic()
+    if body := await send_uncounted(
+        components, probed_table, requests.get(probed_table.table.name, key, strong=False), turn
+    ):
         with contextlib.suppress(BadItem):
             heartbeat = responses.parse_get_item(body, key)
-            store.freshness.read(source, heartbeat.written_ms / 1000 if heartbeat else None, wall=wall, at=at)
+            probed_table.freshness.read(source, heartbeat.written_ms / 1000 if heartbeat else None, wall=wall, at=at)
             return
-    store.freshness.unreadable(source)
+    probed_table.freshness.unreadable(source)

@@ -35,36 +35,38 @@ MAX_CALLS = 64
 class SdkStream:
     """One zone's stream of SDK-like calls, run by its first host."""
 
-    def __init__(self, parts: HostComponents, seed: int | None = None) -> None:
-        self._parts = parts
-        config = parts.config.sdk
+    def __init__(self, components: HostComponents, seed: int | None = None) -> None:
+        self._components = components
+        config = components.config.sdk
         self._policy = RetryPolicy(config.retry_mode, config.max_attempts)
-        self._endpoints = parts.config.endpoints
-        self._stores = {
-            endpoint.name: probed_table for probed_table in parts.stores for endpoint in probed_table.table.endpoints
+        self._endpoints = components.config.endpoints
+        self._table_by_endpoint = {
+            endpoint.name: probed_table
+            for probed_table in components.tables
+            for endpoint in probed_table.table.endpoints
         }
         self._random = random.Random(seed)
-        self._turn = itertools.count(parts.host.rank)
+        self._turn = itertools.count(components.host.rank)
         self._free_slots = MAX_CALLS
 
     async def run(self) -> None:
         """Start a call every cadence until cancelled. A slow call does not delay later ones."""
-        cadence = self._parts.config.sdk.cadence_seconds
-        if not self._stores or not cadence:
+        cadence = self._components.config.sdk.cadence_seconds
+        if not self._table_by_endpoint or not cadence:
             return
-        for probed_table in self._parts.stores:
+        for probed_table in self._components.tables:
             await probed_table.keys.planned.wait()
         # Offset by a prime fraction of the cadence, so that calls do not coincide with scheduled probes.
-        next_at = monotonic() + cadence * ((self._parts.host.rank * 0.37 + 0.13) % 1)
+        next_at = monotonic() + cadence * ((self._components.host.rank * 0.37 + 0.13) % 1)
         async with asyncio.TaskGroup() as group:
             while True:
                 await asyncio.sleep(max(0.0, next_at - monotonic()))
                 late = monotonic() - next_at
                 cell = self._cell(number := next(self._turn))
-                if not self._stores[cell.endpoint].signer.has_key:
-                    self._parts.recorder.unobserved(cell, next_at, "key_missing")
+                if not self._table_by_endpoint[cell.endpoint].signer.has_key:
+                    self._components.recorder.unobserved(cell, next_at, "key_missing")
                 elif late > cadence or not self._free_slots:
-                    self._parts.recorder.unobserved(cell, next_at, "late")
+                    self._components.recorder.unobserved(cell, next_at, "late")
                 else:
                     group.create_task(self._call(cell, number, next_at))
                 next_at += cadence
@@ -80,18 +82,18 @@ class SdkStream:
             await self._run_attempts(cell, number, intended)
         except Exception:
             logger.exception("call of %s failed by our own fault", cell)
-            self._parts.recorder.unobserved(cell, intended, "canary_fault")
+            self._components.recorder.unobserved(cell, intended, "canary_fault")
         finally:
             self._free_slots += 1
 
     async def _run_attempts(self, cell: Cell, number: int, intended: float) -> None:
-        probed_table = self._stores[cell.endpoint]
+        probed_table = self._table_by_endpoint[cell.endpoint]
         operation = self._build_operation(cell, number, probed_table)
         attempts, cost, had_failure, began = 0, 0, False, intended
         call_id = new_call_id()
         while True:
             attempts += 1
-            trace = await self._parts.asker.attempt(
+            trace = await self._components.client.attempt(
                 self._request(cell, operation, number, attempts, began=began, call_id=call_id)
             )
             verdict = verdict_of(operation, trace)
@@ -109,15 +111,15 @@ class SdkStream:
             await asyncio.sleep(pause)
             began = monotonic()
         # A failed attempt may still take effect, even after the successful one, so the write then stays pending.
-        operation.ended(verdict is SUCCESS and not had_failure, trace.ended)
+        operation.on_end(verdict is SUCCESS and not had_failure, trace.ended)
         self._record(cell, operation, trace, verdict, began=intended, level=Level.CALL)
 
-    def _build_operation(self, cell: Cell, number: int, store: ProbedTable) -> PendingOperation:
+    def _build_operation(self, cell: Cell, number: int, probed_table: ProbedTable) -> PendingOperation:
         """Build the cell's operation on the stream's own item in the next partition."""
-        components, turn, keys = self._parts, number // len(OPERATIONS), store.keys.keys
+        components, turn, keys = self._components, number // len(OPERATIONS), probed_table.keys.keys
         key = keys[turn // len(self._endpoints) % len(keys)]
-        builder = OperationBuilder(store.table, components.host, components.everyone, components.history)
-        item = (key.pk, f"{store.table.region}/{components.host.name}/{cell.endpoint}/sdk")
+        builder = OperationBuilder(probed_table.table, components.host, components.all_hosts, components.history)
+        item = (key.pk, f"{probed_table.table.region}/{components.host.name}/{cell.endpoint}/sdk")
         probe_turn = ProbeTurn(number, keys, monotonic(), int(components.clock.wall() * 1000))
         if cell.operation is OperationClass.WRITE:
             return builder.write_item(item, key, probe_turn)
@@ -126,7 +128,7 @@ class SdkStream:
     def _request(
         self, cell: Cell, operation: PendingOperation, number: int, attempt: int, *, began: float, call_id: str
     ) -> AttemptRequest:
-        components, signer = self._parts, self._stores[cell.endpoint].signer
+        components, signer = self._components, self._table_by_endpoint[cell.endpoint].signer
         endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
         max_attempts = self._policy.max_attempts
         return AttemptRequest(
@@ -134,7 +136,7 @@ class SdkStream:
             Connection.POOLED,
             number + attempt - 1,
             lambda host: requests.request(
-                operation.question,
+                operation.request,
                 host,
                 signer,
                 components.clock.wall(),
@@ -151,15 +153,15 @@ class SdkStream:
     ) -> None:
         if verdict.reason in OWN_FAULTS:  # the scheduled probes determine whose fault this was
             if level is Level.ATTEMPT:
-                self._parts.recorder.unobserved(cell, began, verdict.reason)
+                self._components.recorder.unobserved(cell, began, verdict.reason)
             return
-        self._parts.recorder.record(
+        self._components.recorder.record(
             ProbeResult(
                 cell=cell,
-                table=self._stores[cell.endpoint].table.label,
+                table=self._table_by_endpoint[cell.endpoint].table.label,
                 intended=began,
                 started=began,
-                at=self._parts.clock.wall(began),
+                at=self._components.clock.wall(began),
                 trace=trace,
                 verdict=verdict,
                 partition=operation.key.partition,

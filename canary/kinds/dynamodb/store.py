@@ -31,7 +31,7 @@ class ProbedTable:
     freshness: Freshness
 
 
-def open_store(table: Table, config: CanaryConfig, clients: Sequence[HttpClient]) -> ProbedTable:
+def build_probed_table(table: Table, config: CanaryConfig, clients: Sequence[HttpClient]) -> ProbedTable:
     """Build a table's shared state. Raises ValueError or OSError if the access key is unavailable.
 
     Any of ``clients`` may be used to discover partition keys.
@@ -44,9 +44,9 @@ def open_store(table: Table, config: CanaryConfig, clients: Sequence[HttpClient]
 def signer_of(table: Table) -> tuple[Signer, FileCredentials | SdkCredentials | None]:
     """Return the table's signer, which may have no key yet, and the source that supplies or renews its key."""
     key = table.key
-    if key.as_sdks_do:
+    if key.use_sdk_lookup:
         return Signer("", "", key.region), SdkCredentials(key.profile)
-    if not key.is_named and (environment_key := key_from_environment()):
+    if not key.is_explicit and (environment_key := key_from_environment()):
         signer = Signer(environment_key.access_key_id, environment_key.secret, key.region)
         signer.use(*environment_key)
         return signer, None

@@ -45,11 +45,11 @@ class TableProbe(msgspec.Struct):
     """
 
     tick: Tick
-    asked: PendingOperation
+    operation: PendingOperation
     request: AttemptRequest
     at: float
-    place: QuarantineTarget | None
-    extra: Confirmation | None
+    quarantined: QuarantineTarget | None
+    confirmation: Confirmation | None
     pooled: PooledAttempt | None = None
     started: float = 0.0
 
@@ -63,17 +63,19 @@ class TableProber:
 
     def __init__(
         self,
-        parts: HostComponents,
-        store: ProbedTable,
+        components: HostComponents,
+        probed_table: ProbedTable,
         spawn: Callable[[Coroutine[None, None, None]], object],
         on_failure: Callable[[], None],
     ) -> None:
-        self._parts = parts
-        self._store = store
-        self._operations = OperationBuilder(store.table, parts.host, parts.everyone, parts.history)
+        self._components = components
+        self._probed_table = probed_table
+        self._operations = OperationBuilder(
+            probed_table.table, components.host, components.all_hosts, components.history
+        )
         self._spawn = spawn
         self._on_failure = on_failure
-        self._endpoints = {endpoint.name: endpoint for endpoint in store.table.endpoints}
+        self._endpoints = {endpoint.name: endpoint for endpoint in probed_table.table.endpoints}
         self._finished: list[tuple[TableProbe, Trace | None]] = []
         self._rejections: RejectionTracker[tuple[TableProbe, Trace, Verdict]] = RejectionTracker()
         self._logged_reason = ""
@@ -81,42 +83,42 @@ class TableProber:
     @property
     def keys(self) -> tuple[PartitionKey, ...]:
         """The partition keys to probe."""
-        return self._store.keys.keys
+        return self._probed_table.keys.keys
 
     def prepare(
-        self, tick: Tick, quarantined: QuarantineTarget | None = None, extra: Confirmation | None = None
+        self, tick: Tick, quarantined: QuarantineTarget | None = None, confirmation: Confirmation | None = None
     ) -> TableProbe | None:
         """Build the probe for a tick, signed already if its address is known. Return None if it cannot be sent."""
-        keys, repeated = self.keys, extra or quarantined
+        keys, repeated = self.keys, confirmation or quarantined
         if not keys:
             return None
-        if not self._store.signer.has_key:
-            self._record_setup_fault("key_missing", tick, quarantined, extra)
+        if not self._probed_table.signer.has_key:
+            self._record_setup_fault("key_missing", tick, quarantined, confirmation)
             return None
         try:
-            at = self._parts.clock.wall(tick.intended)
+            at = self._components.clock.wall(tick.intended)
             turn = ProbeTurn(tick.number, keys, tick.intended, int(at * 1000), repeated.key if repeated else None)
             operation = self._operations.build(tick.cell, turn)
-            request = self._request(tick, operation, len(keys), at, extra)
-            probe = TableProbe(tick, operation, request, at, quarantined, extra)
-            probe.pooled = self._parts.asker.prepare(request, partial(self._on_finished, probe))
+            request = self._request(tick, operation, len(keys), at, confirmation)
+            probe = TableProbe(tick, operation, request, at, quarantined, confirmation)
+            probe.pooled = self._components.client.prepare(request, partial(self._on_finished, probe))
         except Exception as error:  # noqa: BLE001 -- counted as unobserved; other probes continue
-            self._record_internal_error(error, tick, quarantined, extra)
+            self._record_internal_error(error, tick, quarantined, confirmation)
             return None
         return probe
 
     def _request(
-        self, tick: Tick, operation: PendingOperation, keys: int, at: float, extra: Confirmation | None
+        self, tick: Tick, operation: PendingOperation, key_count: int, at: float, confirmation: Confirmation | None
     ) -> AttemptRequest:
-        components, signer, cell, call_id = self._parts, self._store.signer, tick.cell, new_call_id()
+        components, signer, cell, call_id = self._components, self._probed_table.signer, tick.cell, new_call_id()
         return AttemptRequest(
             self._endpoints[cell.endpoint],
             cell.connection,
-            address_index(tick.number, cell.index, components.host.rank, keys),
-            lambda host: requests.request(operation.question, host, signer, at, call_id=call_id),
+            address_index(tick.number, cell.index, components.host.rank, key_count),
+            lambda host: requests.request(operation.request, host, signer, at, call_id=call_id),
             tick.intended + components.config.deadline_seconds,
             call_id,
-            extra.address if extra else None,
+            confirmation.address if confirmation else None,
         )
 
     def start(self, probe: TableProbe) -> None:
@@ -127,9 +129,9 @@ class TableProber:
 
     async def _attempt(self, probe: TableProbe) -> None:
         try:
-            self._on_finished(probe, await self._parts.asker.attempt(probe.request))
+            self._on_finished(probe, await self._components.client.attempt(probe.request))
         except Exception as error:  # noqa: BLE001
-            self._record_internal_error(error, probe.tick, probe.place, probe.extra)
+            self._record_internal_error(error, probe.tick, probe.quarantined, probe.confirmation)
 
     def _on_finished(self, probe: TableProbe, trace: Trace | None = None) -> None:
         if not self._finished:
@@ -143,7 +145,7 @@ class TableProber:
             try:
                 self._evaluate(probe, trace or self._pop_pooled_trace(probe))
             except Exception as error:  # noqa: BLE001
-                self._record_internal_error(error, probe.tick, probe.place, probe.extra)
+                self._record_internal_error(error, probe.tick, probe.quarantined, probe.confirmation)
 
     @staticmethod
     def _pop_pooled_trace(probe: TableProbe) -> Trace:
@@ -154,14 +156,14 @@ class TableProber:
         return pooled.trace(probe.request.call_id)
 
     def _evaluate(self, probe: TableProbe, trace: Trace) -> None:
-        operation = probe.asked
+        operation = probe.operation
         verdict = verdict_of(operation, trace)
-        operation.ended(verdict is SUCCESS, trace.ended)
+        operation.on_end(verdict is SUCCESS, trace.ended)
         if verdict is SUCCESS:
-            trace.warning = self._store.freshness.warning(trace.ended)
-            for rejected in self._rejections.accepted(probe.started, operation.question.target):
+            trace.warning = self._probed_table.freshness.warning(trace.ended)
+            for rejected in self._rejections.accepted(probe.started, operation.request.target):
                 self._record(*rejected)
-        elif self._rejections.hold((probe, trace, verdict), trace.ended, verdict.reason, operation.question.target):
+        elif self._rejections.hold((probe, trace, verdict), trace.ended, verdict.reason, operation.request.target):
             asyncio.get_running_loop().call_later(WAIT_SECONDS + EVALUATE_DELAY_SECONDS, self._expire_rejections)
             return
         self._record(probe, trace, verdict)
@@ -169,37 +171,37 @@ class TableProber:
     def _expire_rejections(self) -> None:
         """Record the rejected attempts that no success has followed as the canary's own fault."""
         for reason, (probe, _, verdict) in self._rejections.overdue(monotonic()):
-            self._record_setup_fault(reason, probe.tick, probe.place, probe.extra, verdict.detail or "")
+            self._record_setup_fault(reason, probe.tick, probe.quarantined, probe.confirmation, verdict.detail or "")
 
     def _record(self, probe: TableProbe, trace: Trace, verdict: Verdict) -> None:
-        operation, intended = probe.asked, probe.tick.intended
+        operation, intended = probe.operation, probe.tick.intended
         result = ProbeResult(
             cell=probe.tick.cell,
-            table=self._store.table.label,
+            table=self._probed_table.table.label,
             intended=intended,
-            started=self._parts.recorder.started(intended, probe.started),
+            started=self._components.recorder.started(intended, probe.started),
             at=probe.at,
             trace=trace,
             verdict=verdict,
             partition=operation.key.partition,
             one_partition=operation.one_partition,
-            level=Level.ATTEMPT if probe.extra is None else Level.CONFIRM,
+            level=Level.ATTEMPT if probe.confirmation is None else Level.CONFIRM,
         )
-        trusted = self._parts.recorder.record(result)
+        trusted = self._components.recorder.record(result)
         if operation.one_partition:
-            self._store.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
+            self._probed_table.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
         if (
-            probe.extra is not None and trusted and verdict.outcome.is_bad
+            probe.confirmation is not None and trusted and verdict.outcome.is_bad
         ):  # a scheduled probe's failure starts the watch later, when the collector reports it back
-            self._parts.close_watch.failed(probe.tick.cell, trace.address, monotonic())
-        if probe.extra is None and probe.tick.cell.operation in KEYED:
+            self._components.close_watch.failed(probe.tick.cell, trace.address, monotonic())
+        if probe.confirmation is None and probe.tick.cell.operation in KEYED:
             self._update_quarantine(probe, verdict, trusted=trusted)
 
     def _update_quarantine(self, probe: TableProbe, verdict: Verdict, *, trusted: bool) -> None:
-        quarantine = self._parts.quarantine
+        quarantine = self._components.quarantine
         if verdict is SUCCESS and not len(quarantine):  # almost always
             return
-        target = QuarantineTarget(probe.tick.cell, probe.asked.key)
+        target = QuarantineTarget(probe.tick.cell, probe.operation.key)
         if not trusted:
             quarantine.record_no_result(target)
             return
@@ -208,36 +210,36 @@ class TableProber:
             self._on_failure()
 
     def _record_internal_error(
-        self, error: Exception, tick: Tick, quarantined: QuarantineTarget | None, extra: Confirmation | None
+        self, error: Exception, tick: Tick, quarantined: QuarantineTarget | None, confirmation: Confirmation | None
     ) -> None:
         logger.error("probe of %s failed by our own fault", tick.cell, exc_info=error)
-        self._record_unobserved("canary_fault", tick, quarantined, extra)
+        self._record_unobserved("canary_fault", tick, quarantined, confirmation)
 
     def _record_setup_fault(
         self,
         reason: str,
         tick: Tick,
         quarantined: QuarantineTarget | None,
-        extra: Confirmation | None,
+        confirmation: Confirmation | None,
         detail: str = "",
     ) -> None:
         """Count a probe that the canary's own setup prevented as unobserved, and log each new reason once."""
         if reason != self._logged_reason:
             self._logged_reason = reason
-            logger.warning("%s is not watched: %s %s", self._store.table.label, OWN_FAULTS[reason], detail)
-        self._record_unobserved(reason, tick, quarantined, extra)
+            logger.warning("%s is not watched: %s %s", self._probed_table.table.label, OWN_FAULTS[reason], detail)
+        self._record_unobserved(reason, tick, quarantined, confirmation)
 
     def _record_unobserved(
-        self, reason: str, tick: Tick, quarantined: QuarantineTarget | None, extra: Confirmation | None
+        self, reason: str, tick: Tick, quarantined: QuarantineTarget | None, confirmation: Confirmation | None
     ) -> None:
         """Count the probe as unobserved (neither good nor bad), unless it was a confirmation.
 
         If the quarantine requested the probe, let it schedule another.
         """
-        if extra is None:
-            self._parts.recorder.unobserved(tick.cell, tick.intended, reason)
+        if confirmation is None:
+            self._components.recorder.unobserved(tick.cell, tick.intended, reason)
         if quarantined is not None:
-            self._parts.quarantine.record_no_result(quarantined)
+            self._components.quarantine.record_no_result(quarantined)
 
 
 def verdict_of(operation: PendingOperation, trace: Trace) -> Verdict:

@@ -46,13 +46,13 @@ class ServiceBoard:
     def __init__(
         self, evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident], at: float
     ) -> None:
-        self.at, self._config, self._store = at, evaluator.config, catalogue.store
-        evaluator.intake.windows.advance(at)
-        catalogue.update(evaluator.intake, evaluator.counters.counter_set.table_index)
+        self.at, self._config, self._store_name = at, evaluator.config, catalogue.store
+        evaluator.statistics.windows.advance(at)
+        catalogue.update(evaluator.statistics, evaluator.counters.counter_set.table_index)
         self._incidents = _incidents_by_service(evaluator, catalogue, incidents)
         self.names = list(catalogue.numbers)
-        self._allowed = np.array([evaluator.intake.objective.allowed(name) for name in self.names])
-        probed = _probe_counts(evaluator.intake.windows.sums, catalogue)
+        self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
+        probed = _probe_counts(evaluator.statistics.windows.sums, catalogue)
         self._is_probed = probed[-1].any(axis=1)
         self.counts = np.where(
             self._is_probed[:, None], probed, _counter_counts(evaluator.counters.counter_set, catalogue)
@@ -63,7 +63,9 @@ class ServiceBoard:
         for number in self._incidents:
             self._mark_incidents(number)
             is_listed[number] |= bool(self._open_incidents(number))
-        budget_used = self.counts[-1, :, BAD] / np.maximum(self._allowed * self.counts[-1].sum(axis=1), 1e-12)
+        budget_used = self.counts[-1, :, BAD] / np.maximum(
+            self._allowed_failure_ratio * self.counts[-1].sum(axis=1), 1e-12
+        )
         order = np.lexsort((np.array(self.names, str), -budget_used, -self.state))
         self.order: list[int] = order[is_listed[order]].tolist()
 
@@ -77,7 +79,7 @@ class ServiceBoard:
         size, config = len(self.names), self._config
         last_result_at = np.full(size, np.nan)
         cells, owners = _keys_and_values(catalogue.of_cell)
-        np.fmax.at(last_result_at, owners, np.array(evaluator.intake.matrix.last_at, float)[cells])
+        np.fmax.at(last_result_at, owners, np.array(evaluator.statistics.matrix.last_at, float)[cells])
         default_cadence = max(DEFAULT_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
         stale_after = BLIND_SECONDS + 2 * np.array([config.services.get(name, default_cadence) for name in self.names])
         recent = self.counts[np.searchsorted(WINDOW_SECONDS[:-1], stale_after), np.arange(size)]
@@ -86,7 +88,7 @@ class ServiceBoard:
         )
         is_counted_now = self.at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
         is_known = np.where(self._is_probed, is_probed_now, is_counted_now) & recent.any(axis=1)
-        last_seconds = _probe_counts(evaluator.intake.windows.counts_over(RECENT_SECONDS)[None], catalogue)[0]
+        last_seconds = _probe_counts(evaluator.statistics.windows.counts_over(RECENT_SECONDS)[None], catalogue)[0]
         newest = np.where(last_seconds.any(axis=1)[:, None], last_seconds, recent)
         state = np.where(is_known, np.where(newest[:, GOOD] > 0, OK, DEGRADED), UNKNOWN)
         return state, np.where(is_known, np.nan, last_result_at)
@@ -108,7 +110,7 @@ class ServiceBoard:
             pattern = mute.scope.get("service")
             if pattern and mute.kind == "maintenance":
                 for name in [pattern] if pattern in numbers else fnmatch.filter(numbers, pattern):
-                    if name != self._store and mute.covers({"region": self._config.region, "service": name}):
+                    if name != self._store_name and mute.covers({"region": self._config.region, "service": name}):
                         self.state[numbers[name]], self._since[numbers[name]] = MAINTENANCE, mute.starts_at
 
     def _mark_incidents(self, number: int) -> None:
@@ -143,14 +145,18 @@ class ServiceBoard:
 
     def row(self, number: int) -> dict[str, Any]:
         """Return one service as the SERVICE object of ``docs/reference/api.md``."""
-        name, allowed, since = self.names[number], float(self._allowed[number]), float(self._since[number])
+        name, allowed, since = (
+            self.names[number],
+            float(self._allowed_failure_ratio[number]),
+            float(self._since[number]),
+        )
         hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()
         slow, budget_left = self._config.objectives.slow.get(name), budget_remaining(good, bad, allowed)
         rate = burn_rate(hour[GOOD], hour[BAD], allowed)
         budget_seconds = _seconds_of_budget_left(budget_left, rate, (good + bad) / max(1, sum(hour)))
         return {
             "name": name,
-            "kind": "store" if name == self._store else "service",
+            "kind": "store" if name == self._store_name else "service",
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,
             "incidents": [

@@ -21,7 +21,7 @@ def service_detail(
 ) -> dict[str, Any]:
     """Return the body of ``GET /v1/services/NAME``."""
     row, cells = board.row(number), [cell for cell, owner in catalogue.of_cell.items() if owner == number]
-    matrix = evaluator.intake.matrix.view(board.at, 1 - row["objective"], cells)
+    matrix = evaluator.statistics.matrix.view(board.at, 1 - row["objective"], cells)
     components = [*_probed_components(evaluator, catalogue, number), *_counted_components(evaluator, catalogue, number)]
     removed = evaluator.config.removed
     return row | {
@@ -36,7 +36,7 @@ def service_detail(
 
 def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
     """Yield the service's probed endpoints, addresses and zones, except those shared with another service."""
-    scope_index, is_own_path = evaluator.intake.cube, np.array(catalogue.of_path) == number
+    scope_index, is_own_path = evaluator.statistics.cube, np.array(catalogue.of_path) == number
     scopes_by_path = scope_index.membership[: len(is_own_path)]
     own_scopes = np.unique(scopes_by_path[is_own_path])
     own_scopes = own_scopes[~np.isin(own_scopes, scopes_by_path[~is_own_path]) & (own_scopes != NO_NODE)]
@@ -44,7 +44,7 @@ def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number
     for scope_number in sorted(own_scopes.tolist(), key=scope_index.nodes.__getitem__):
         if scope_index.nodes[scope_number][0] in ("endpoint", "router", zone_kind):
             scope = {key: value for key, value in scope_of(scope_index.nodes[scope_number]).items() if key != "service"}
-            counts = np.maximum(evaluator.intake.windows.sums[:, scope_number, :, :2].sum(axis=1), 0)
+            counts = np.maximum(evaluator.statistics.windows.sums[:, scope_number, :, :2].sum(axis=1), 0)
             yield {"scope": scope, "vantage": "canary", "windows": windows_view(counts)}
 
 

@@ -86,9 +86,9 @@ class Mitigator:
         clock: Callable[[], float] = time.time,
         call: CallHook = mitigation_hooks.call,
     ) -> None:
-        self._config, self._journal, self._call = config, journal, call
-        self._incidents, self._status, self._leads = incidents, status, leads
-        self._note, self._clock = note, clock
+        self._config, self._journal, self._call_hook = config, journal, call
+        self._incidents, self._status, self._is_active_engine = incidents, status, leads
+        self._add_note, self._clock = note, clock
         self._reasons: dict[str, MitigationReason] = {}
         self._checked_at: dict[str, float] = {}
 
@@ -113,7 +113,9 @@ class Mitigator:
 
     async def poll(self) -> None:
         """Decide on each open incident, track the effect of past actions, and undo those no longer needed."""
-        if not self._leads() or not (self._reasons or self._active_actions() or any(map(_is_open, self._incidents()))):
+        if not self._is_active_engine() or not (
+            self._reasons or self._active_actions() or any(map(_is_open, self._incidents()))
+        ):
             return
         inputs = self._build_inputs()
         for incident in [i for i in inputs.incidents if i.state == "open"]:
@@ -157,7 +159,7 @@ class Mitigator:
             MitigationReason.OFF,
         )
         if choice.hook is not None and choice.reason not in reasons_without_note:
-            await self._note(incident.id, f"{choice.hook.name} is not called: {choice.reason.replace('_', ' ')}")
+            await self._add_note(incident.id, f"{choice.hook.name} is not called: {choice.reason.replace('_', ' ')}")
 
     async def _apply(self, incident: Incident, hook: Hook, at: float) -> None:
         """Record an action in the journal and then call its hook, unless this is a dry run."""
@@ -173,18 +175,18 @@ class Mitigator:
         )
         self._journal.put(action)
         if dry:
-            await self._note(incident.id, f"dry run: {hook.name} would be called now")
+            await self._add_note(incident.id, f"dry run: {hook.name} would be called now")
             return
         body = {"key": action.key, "scope": action.scope, "incident": incident.to_json()}
         try:
-            await self._call(hook, "do", body)
+            await self._call_hook(hook, "do", body)
         except HookFailed as error:
             self._journal.put(replace(action, error=str(error)))
             logger.warning("%s failed for %s: %s", hook.name, incident.id, error)
-            await self._note(incident.id, f"{hook.name} failed: {error}")
+            await self._add_note(incident.id, f"{hook.name} failed: {error}")
             return
         self._journal.put(replace(action, done_at=self._clock()))
-        await self._note(
+        await self._add_note(
             incident.id, f"{hook.name} is done, {self._clock() - incident.opened_at:.1f} s after the opening"
         )
 
@@ -195,7 +197,7 @@ class Mitigator:
             self._journal.put(updated)
             if updated.recovered_at is not None and updated.done_at is not None:
                 took = updated.recovered_at - updated.done_at
-                await self._note(
+                await self._add_note(
                     action.incident, f"canaries see no failure any more since {took:.1f} s after {action.hook} was done"
                 )
         if updated.in_force and updated.done_at is not None:
@@ -211,11 +213,11 @@ class Mitigator:
         hook = next(hook for hook in self._config.hooks if hook.name == action.hook)
         body = {"key": action.key, "scope": action.scope, "incident": {"id": action.incident}}
         try:
-            healthy = await self._call(hook, "check", body)
+            healthy = await self._call_hook(hook, "check", body)
             if decide_undo(self._config, action, self._build_inputs(), healthy=healthy) is UndoReason.UNDO:
-                await self._call(hook, "undo", body)
+                await self._call_hook(hook, "undo", body)
                 self._journal.put(replace(action, undone_at=self._clock()))
-                await self._note(
+                await self._add_note(
                     action.incident, f"{action.hook} is taken back: the incident is over and the check is well"
                 )
         except HookFailed as error:

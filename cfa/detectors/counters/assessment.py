@@ -44,16 +44,16 @@ class WindowAssessment:
         self.verdict: NDArray[np.uint8] = np.zeros((len(SEGMENTS), 0), np.uint8)
         self.verdict_counts: NDArray[np.int64] = np.zeros((len(SEGMENTS), len(VERDICTS)), np.int64)
 
-    def recompute(self, rings: SegmentedWindows, rows: int, level: NDArray[np.uint16], allowed: Floats) -> None:
+    def recompute(self, windows: SegmentedWindows, rows: int, level: NDArray[np.uint16], allowed: Floats) -> None:
         """Recompute all burn rates and verdicts; ``allowed[level[row]]`` is a row's allowed failure ratio."""
         if self.burn.shape[1] < rows:
-            self.burn = np.zeros((len(SEGMENTS), rings.capacity), np.float32)
-            self.verdict = np.zeros((len(SEGMENTS), rings.capacity), np.uint8)
+            self.burn = np.zeros((len(SEGMENTS), windows.capacity), np.float32)
+            self.verdict = np.zeros((len(SEGMENTS), windows.capacity), np.uint8)
         self.verdict_counts[:] = 0
         for begin in range(0, rows, CHUNK):
             chunk = slice(begin, min(begin + CHUNK, rows))
             p0 = allowed[level[chunk]] if len(allowed) > 1 else float(allowed[0])
-            self._recompute_chunk(rings.sums[GOOD][:, chunk], rings.sums[BAD][:, chunk], p0, chunk)
+            self._recompute_chunk(windows.sums[GOOD][:, chunk], windows.sums[BAD][:, chunk], p0, chunk)
 
     def _recompute_chunk(self, good: Counts, bad: Counts, p0: Floats | float, chunk: slice) -> None:
         enough_at = log(2) / p0

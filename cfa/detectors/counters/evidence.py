@@ -205,26 +205,26 @@ def significant_mask(log_e: Floats) -> NDArray[np.bool_]:
 
 
 def _apply_failures(
-    r: Floats, last_failed: NDArray[np.bool_], n: Counts, f: LikelihoodFactors, levels: NDArray[np.uint16]
+    r: Floats, last_failed: NDArray[np.bool_], n: Counts, factors: LikelihoodFactors, levels: NDArray[np.uint16]
 ) -> tuple[Floats, NDArray[np.bool_]]:
     has_failures = n > 0
     if not has_failures.any():
         return r, last_failed
-    again, unit = f.again[levels], f.unit[levels]
-    factor = np.where(last_failed[:, None], again, f.first[levels])
+    again, unit = factors.again[levels], factors.unit[levels]
+    factor = np.where(last_failed[:, None], again, factors.first[levels])
     once = np.minimum((unit + r) * factor, CEILING)
     repeated = np.minimum(repeat_update(once, again, np.minimum(n - 1, 2000)[:, None], unit), CEILING)
     return np.where(has_failures[:, None], np.where(n[:, None] > 1, repeated, once), r), last_failed | has_failures
 
 
 def _apply_successes(
-    r: Floats, last_failed: NDArray[np.bool_], n: Counts, f: LikelihoodFactors, levels: NDArray[np.uint16]
+    r: Floats, last_failed: NDArray[np.bool_], n: Counts, factors: LikelihoodFactors, levels: NDArray[np.uint16]
 ) -> tuple[Floats, NDArray[np.bool_]]:
     has_successes = n > 0
     if not has_successes.any():
         return r, last_failed
-    good, unit = f.good[levels], f.unit[levels]
-    after = np.where((last_failed & has_successes)[:, None], (unit + r) * f.good_after[levels], r)
+    good, unit = factors.good[levels], factors.unit[levels]
+    after = np.where((last_failed & has_successes)[:, None], (unit + r) * factors.good_after[levels], r)
     remaining = n - (last_failed & has_successes)
     repeated = repeat_update(after, good, np.maximum(remaining, 0)[:, None], unit)
     return np.where(remaining[:, None] > 0, repeated, after), last_failed & ~has_successes

@@ -68,18 +68,18 @@ class EvaluationContext:
     rows: Rows
     failures: list[FailedAttempt]
     log_evidence: NDArray[np.float64]
-    change: Callable[[int, int], tuple[float, int, int]]
+    change_point: Callable[[int, int], tuple[float, int, int]]
     failing_since: Callable[[int, float, NDArray[np.float64]], float]
     log_threshold: float
     alone_log_threshold: float
-    burning: NDArray[np.int8] | None = None
+    burn_levels: NDArray[np.int8] | None = None
     updates_per_year: float
     allowed: Callable[[int], float]
     allowed_by_default: float
     servers: ServersView
-    joins: RequestOutcomes
-    recused: tuple[str, ...]
-    silent: tuple[str, ...]
+    request_outcomes: RequestOutcomes
+    untrusted_hosts: tuple[str, ...]
+    silent_zones: tuple[str, ...]
     blamed: tuple[int, ...]
     """The scopes of incidents whose failures are recent enough to be included in the servers' counts."""
 
@@ -109,9 +109,9 @@ class EvaluationContext:
 
     def burn_rule(self, node: int, side: str | None) -> Severity | None:
         """Return the severity of the burn-rate rules that a scope meets on ``side``, or on either side if None."""
-        if self.burning is None or node >= len(self.burning):
+        if self.burn_levels is None or node >= len(self.burn_levels):
             return None
-        by_side = self.burning[node]
+        by_side = self.burn_levels[node]
         return BURN_SEVERITIES[int(by_side.max() if side is None else by_side[SIDES.index(side)])]
 
     def worst_burn_rule_match(self) -> tuple[int, str] | None:
@@ -119,17 +119,17 @@ class EvaluationContext:
 
         Ties are broken by the same score as in :meth:`strongest_slow_burn`.
         """
-        if self.burning is None or not self.burning.any():
+        if self.burn_levels is None or not self.burn_levels.any():
             return None
         kinds = [kind for kind, _ in self.cube.nodes]
         matches = [
             (
-                int(self.burning[node, side]),
+                int(self.burn_levels[node, side]),
                 float(self.log_evidence[node, side]) - log(kinds.count(kinds[node])),
                 -node,
                 side,
             )
-            for node, side in np.argwhere(self.burning > 0).tolist()
+            for node, side in np.argwhere(self.burn_levels > 0).tolist()
             if kinds[node] in SLOW_BURN_KINDS
         ]
         _, _, node, side = max(matches, default=(0, 0.0, 1, 0))
@@ -179,7 +179,7 @@ class EvaluationContext:
             bad,
             bad + good,
             allowed=self.allowed_by_default,
-            meanwhile=np.bincount(inverse, (rows["good"] + rows["bad"]) * while_failing).astype(np.int64),
+            attempts_while_failing=np.bincount(inverse, (rows["good"] + rows["bad"]) * while_failing).astype(np.int64),
             favoured=favoured,
             excluded_kinds=excluded_kinds,
         )

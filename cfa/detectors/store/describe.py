@@ -123,9 +123,9 @@ def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails
     seen_by = IncidentObservers(
         bad=evidence.hosts,
         good=tuple(sorted(set(counts.good_hosts) - set(counts.bad_hosts))),
-        recused=context.recused,
+        recused=context.untrusted_hosts,
     )
-    outcomes = context.joins.count_for(_failures_of(alert, context))
+    outcomes = context.request_outcomes.count_for(_failures_of(alert, context))
     return IncidentDetails(
         scope=scope,
         finding=classify_failure(_failure_breakdown(alert, outcomes), servers),
@@ -175,7 +175,7 @@ def recovery_of(alert: ProbeAlert, context: EvaluationContext) -> RecoveryEviden
 def _failures_of(alert: ProbeAlert, context: EvaluationContext) -> list[FailedAttempt]:
     """Return the alert's recent individually reported failures; empty if there are no router outcomes to look up."""
     recent = [f for f in context.failures if f.at >= alert.tally.first_failure_at]
-    if not recent or not context.joins.has_outcomes:
+    if not recent or not context.request_outcomes.has_outcomes:
         return []
     path_indices = np.array([f.place for f in recent], np.int32)
     inside = scope_mask(context.cube, path_indices, alert.node, alert.connection, alert.side)
@@ -190,7 +190,7 @@ def _failure_breakdown(alert: ProbeAlert, outcomes: Mapping[str, int]) -> Failur
         wrong=counts.wrong,
         phases=counts.phases,
         reasons=counts.reasons,
-        fates=outcomes,
+        router_outcomes=outcomes,
     )
 
 
@@ -260,8 +260,8 @@ def build_summary(
         parts.append(f"back again soon after it was over, {alert.returns} time{'s' if alert.returns > 1 else ''} now")
     if seen_by.good:
         parts.append(f"not seen by {', '.join(seen_by.good)}")
-    if context.silent:
-        parts.append(f"no word from canaries in {_join_names(context.silent)}")
+    if context.silent_zones:
+        parts.append(f"no word from canaries in {_join_names(context.silent_zones)}")
     if servers.verdict != "unknown":
         parts.append(f"servers {servers.verdict}: {servers.detail}")
     return "; ".join(parts)

@@ -76,8 +76,10 @@ class CanaryDetector:
     the impact that a failure in a given scope needs before it pages.
     """
 
-    def __init__(self, gates: Callable[[Mapping[str, str]], PageThresholds] = lambda _: NORMAL_THRESHOLDS) -> None:
-        self._gates = gates
+    def __init__(
+        self, thresholds_for: Callable[[Mapping[str, str]], PageThresholds] = lambda _: NORMAL_THRESHOLDS
+    ) -> None:
+        self._thresholds_for = thresholds_for
         self.open: list[ProbeAlert] = []
         self.closed: list[ProbeAlert] = []
         self.candidates: dict[int, CandidateScope] = {}
@@ -202,7 +204,9 @@ class CanaryDetector:
         """Open an alert for a candidate that deserves a page or a ticket and whose scope is stable."""
         alert = self.candidates[e.node].case
         decision = self._decide(alert, context, rows)
-        needed = self._gates_of(alert, context).stable_seconds if decision.severity == "page" else STABLE_TICKET_SECONDS
+        needed = (
+            self._thresholds_of(alert, context).stable_seconds if decision.severity == "page" else STABLE_TICKET_SECONDS
+        )
         if decision.severity not in ("page", "ticket") or not self.is_stable(e.node, context.at, needed):
             return []
         if alert.tally.samples < SCOPE_SAMPLES[decision.severity] and not alert.tally.wrong:
@@ -243,7 +247,7 @@ class CanaryDetector:
         if burning is None:
             return []
         node, side = burning
-        at, bad, good = context.change(node, SIDES.index(side))
+        at, bad, good = context.change_point(node, SIDES.index(side))
         if has_explanations and context.at - at <= SCAN_WINDOW_SECONDS:
             return []
         alert = ProbeAlert(
@@ -267,8 +271,8 @@ class CanaryDetector:
         )
         return next(recent, None)
 
-    def _gates_of(self, alert: ProbeAlert, context: EvaluationContext) -> PageThresholds:
-        return self._gates(scope_of(context.cube.nodes[alert.node]))
+    def _thresholds_of(self, alert: ProbeAlert, context: EvaluationContext) -> PageThresholds:
+        return self._thresholds_for(scope_of(context.cube.nodes[alert.node]))
 
     def _decide(self, alert: ProbeAlert, context: EvaluationContext, rows: Rows | None = None) -> SeverityDecision:
         """Decide whether an alert deserves a page or a ticket, from its counts and from ``rows`` (default: all)."""
@@ -276,18 +280,18 @@ class CanaryDetector:
         return decide_severity(
             SeverityInputs(
                 kind=alert.kind,
-                gates=self._gates_of(alert, context),
+                gates=self._thresholds_of(alert, context),
                 log_evidence=context.evidence_of(alert.node, alert.side),
                 log_threshold=context.log_threshold,
                 run=alert.latest_run(context.cube, context.rows if rows is None else rows, context.at),
                 span=counts.last_failure_at - counts.first_failure_at,
                 burned=budget_burned_by(alert, context),
-                foreseen=projected_burn_of(alert, context, context.rows if rows is None else rows),
+                projected_burn=projected_burn_of(alert, context, context.rows if rows is None else rows),
                 allowed=strictest_allowed(alert, context),
                 burn_rule=context.burn_rule(alert.node, alert.side),
                 wrong=counts.wrong,
                 wrong_hosts=len(counts.wrong_hosts),
-                by_nodes=all(context.cube.paths[path_index].node for path_index in counts.failed_places),
+                by_storage_nodes=all(context.cube.paths[path_index].node for path_index in counts.failed_places),
             )
         )
 
@@ -306,7 +310,7 @@ class CanaryDetector:
             decision = self._decide(
                 alert, context, context.rows.compress(~explained_by(others, context.rows, context.cube))
             )
-            stable = context.at - alert.scoped_at >= self._gates_of(alert, context).stable_seconds
+            stable = context.at - alert.scoped_at >= self._thresholds_of(alert, context).stable_seconds
             if decision.severity == "page" and stable:
                 events = self._apply(alert, AlarmSignal.PAGE, decision.reason, context)
         return events or self._refresh(alert, context)

@@ -50,7 +50,7 @@ class FailureBreakdown:
     wrong: int
     phases: Mapping[str | None, int]
     reasons: Mapping[str, int]
-    fates: Mapping[str, int]
+    router_outcomes: Mapping[str, int]
 
 
 def classify_failure(failed: FailureBreakdown, servers: ServerAssessment) -> Finding:
@@ -70,16 +70,16 @@ def _classify_by_requests(failed: FailureBreakdown, servers: ServerAssessment) -
     """Classify by how far the failed requests got, for when the servers' metrics show no problem."""
     with_phase = sum(failed.phases.values())
     not_sent = sum(n for phase, n in failed.phases.items() if phase in NOT_SENT)
-    arrived = sum(n for outcome, n in failed.fates.items() if outcome in ARRIVED)
-    not_seen = failed.fates.get(NOT_SEEN, 0)
+    arrived = sum(n for outcome, n in failed.router_outcomes.items() if outcome in ARRIVED)
+    not_seen = failed.router_outcomes.get(NOT_SEEN, 0)
     errors = sum(n for reason, n in failed.reasons.items() if reason.startswith(SERVER_ERROR))
     if with_phase and not_sent >= MAJORITY * with_phase:
         return "never_arrived"
     if not_seen and not_seen > arrived and not_seen + not_sent >= MAJORITY * (not_seen + not_sent + arrived):
         return "never_arrived"
-    if (with_phase and errors >= MAJORITY * with_phase) or failed.fates.get(SEEN_AND_FAILED, 0) > MAJORITY * max(
-        1, arrived + not_seen
-    ):
+    if (with_phase and errors >= MAJORITY * with_phase) or failed.router_outcomes.get(
+        SEEN_AND_FAILED, 0
+    ) > MAJORITY * max(1, arrived + not_seen):
         return "outage"
     return "gray_failure" if servers.verdict == "ok" else "unknown"
 

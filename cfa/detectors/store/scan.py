@@ -99,29 +99,31 @@ ExplanationSet = tuple[Explanation, ...]
 
 
 def scope_mask(
-    cube: Cube, places: NDArray[np.int32], node: int, connection: str | None, side: str | None
+    cube: Cube, path_indices: NDArray[np.int32], node: int, connection: str | None, side: str | None
 ) -> NDArray[np.bool_]:
     """Return a boolean mask of the paths that lie in the scope ``node`` and match ``connection`` and ``side``."""
-    mask = cube.node_mask(node, places)
+    mask = cube.node_mask(node, path_indices)
     if connection is not None:
-        mask &= cube.fresh[places] == (connection == Connection.FRESH)
+        mask &= cube.fresh[path_indices] == (connection == Connection.FRESH)
     if side is not None:
-        mask &= cube.side[places] == SIDES.index(side)
+        mask &= cube.side[path_indices] == SIDES.index(side)
     return mask
 
 
 def affected_mask(
-    cube: Cube, places: NDArray[np.int32], node: int, connection: str | None, side: str | None
+    cube: Cube, path_indices: NDArray[np.int32], node: int, connection: str | None, side: str | None
 ) -> NDArray[np.bool_]:
     """Return :func:`scope_mask` plus the multi-partition requests that a failure of this scope would also break."""
-    mask = scope_mask(cube, places, node, connection, side)
+    mask = scope_mask(cube, path_indices, node, connection, side)
     kind, values = cube.nodes[node]
     if kind == "partition":
-        mask |= cube.multi_partition[places] & cube.node_mask(cube.node_index(("table", values[:1])), places)
+        mask |= cube.multi_partition[path_indices] & cube.node_mask(
+            cube.node_index(("table", values[:1])), path_indices
+        )
     elif kind == "node":
-        mask |= cube.multi_partition[places]
+        mask |= cube.multi_partition[path_indices]
     elif kind == "path":
-        mask |= cube.multi_partition[places] & cube.node_mask(cube.node_index(("zone", values[:1])), places)
+        mask |= cube.multi_partition[path_indices] & cube.node_mask(cube.node_index(("zone", values[:1])), path_indices)
     return mask
 
 
@@ -134,12 +136,12 @@ class ScopeScan:
     def __init__(
         self,
         cube: Cube,
-        places: NDArray[np.int32],
+        path_indices: NDArray[np.int32],
         failures: Ints,
         attempts: Ints,
         *,
         allowed: float,
-        meanwhile: Ints | None = None,
+        attempts_while_failing: Ints | None = None,
         favoured: Collection[int] = (),
         excluded_kinds: Collection[str] = (),
     ) -> None:
@@ -151,14 +153,18 @@ class ScopeScan:
         """
         self.cube, self.p0, self._favoured = cube, allowed, list(favoured)
         self._excluded_ranks = [RANK[kind] for kind in excluded_kinds]
-        self.places, self.f, self.n = places, failures, attempts
-        self._meanwhile = attempts if meanwhile is None else meanwhile
-        self._cells = (2 * (~cube.fresh[places]).astype(np.int64) + cube.side[places])[:, None]
-        scopes_of_path = cube.membership[places].astype(np.int64)
-        self._size = len(cube.nodes)
-        self._slots = np.where(scopes_of_path == NO_NODE, self._size, scopes_of_path) * 4 + self._cells
-        self._order = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
-        self._totals = self._count(np.ones(len(places), np.bool_))
+        self.path_indices, self.f, self.n = path_indices, failures, attempts
+        self._attempts_while_failing = attempts if attempts_while_failing is None else attempts_while_failing
+        self._connection_side_offsets = (2 * (~cube.fresh[path_indices]).astype(np.int64) + cube.side[path_indices])[
+            :, None
+        ]
+        scopes_of_path = cube.membership[path_indices].astype(np.int64)
+        self._scope_count = len(cube.nodes)
+        self._count_bins = (
+            np.where(scopes_of_path == NO_NODE, self._scope_count, scopes_of_path) * 4 + self._connection_side_offsets
+        )
+        self._kind_ranks = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
+        self._totals = self._count(np.ones(len(path_indices), np.bool_))
         self._penalty = self._compute_penalties()
 
     def explain(self) -> ExplanationSet:
@@ -217,7 +223,7 @@ class ScopeScan:
         """Return whether ``e`` is an operation whose failures are all accounted for by one other explanation."""
         if e.kind != OPERATION_KIND:
             return False
-        failed = self.places[self._mask(e) & (self.f > 0)]
+        failed = self.path_indices[self._mask(e) & (self.f > 0)]
         others = (
             affected_mask(self.cube, failed, o.node, o.connection, o.side) for o in among if o.kind != OPERATION_KIND
         )
@@ -225,7 +231,7 @@ class ScopeScan:
 
     def gain_of(self, node: int, connection: str | None, side: str | None) -> float:
         """Return an explanation's gain over all attempts of this scan."""
-        inside = scope_mask(self.cube, self.places, node, connection, side)
+        inside = scope_mask(self.cube, self.path_indices, node, connection, side)
         gain, _, _ = self._score(inside, node, CONNECTIONS.index(connection), OPERATIONS.index(side))
         return gain
 
@@ -242,7 +248,7 @@ class ScopeScan:
 
     def _greedy_search(self, *, contrast: bool = False, without: Collection[int] = ()) -> ExplanationSet:
         """Pick the best explanation, set its attempts aside, and repeat; the first pick may not be in ``without``."""
-        remaining = np.ones(len(self.places), np.bool_)
+        remaining = np.ones(len(self.path_indices), np.bool_)
         chosen: list[Explanation] = []
         while len(chosen) < MAX_EXPLANATIONS and self.f[remaining].sum():
             best = self._best_explanation(remaining, contrast=contrast, without=without if not chosen else ())
@@ -260,7 +266,7 @@ class ScopeScan:
             best = self._best_explanation(~np.any(masks[:i] + masks[i + 1 :], axis=0))
             if best is not None:
                 members[i], masks[i] = best, self._mask(best)
-        remaining, refined = np.ones(len(self.places), np.bool_), list[Explanation]()
+        remaining, refined = np.ones(len(self.path_indices), np.bool_), list[Explanation]()
         for e, mask in zip(members, masks, strict=True):
             gain, failures, attempts = self._score(
                 mask & remaining, e.node, CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
@@ -272,23 +278,23 @@ class ScopeScan:
 
     def _mask(self, e: Explanation) -> Mask:
         """Return a mask of the paths whose failures this explanation accounts for."""
-        return affected_mask(self.cube, self.places, e.node, e.connection, e.side)
+        return affected_mask(self.cube, self.path_indices, e.node, e.connection, e.side)
 
     def _narrow_to_partition(self, e: Explanation, remaining: Mask) -> Explanation:
         """Blame a partition instead of a storage node if the node still serves its other partitions successfully."""
         inside = (
             remaining
-            & scope_mask(self.cube, self.places, e.node, e.connection, e.side)
-            & ~self.cube.multi_partition[self.places]
+            & scope_mask(self.cube, self.path_indices, e.node, e.connection, e.side)
+            & ~self.cube.multi_partition[self.path_indices]
         )
         if not self.f[inside].any():
             return e
-        members = self.cube.membership[self.places[inside]]
-        of_partition = (members != NO_NODE) & (self._order[members] == RANK["partition"])
+        members = self.cube.membership[self.path_indices[inside]]
+        of_partition = (members != NO_NODE) & (self._kind_ranks[members] == RANK["partition"])
         partitions = np.where(
             of_partition.any(axis=1), members.max(axis=1, where=of_partition, initial=NO_NODE), NO_NODE
         )
-        f, n = self.f[inside], self._meanwhile[inside]
+        f, n = self.f[inside], self._attempts_while_failing[inside]
         worst = int(partitions[int(np.argmax(f))])
         others = partitions != worst
         if (
@@ -298,7 +304,7 @@ class ScopeScan:
         ):
             return e
         connection_index, side_index = CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
-        rows = remaining & scope_mask(self.cube, self.places, worst, e.connection, e.side)
+        rows = remaining & scope_mask(self.cube, self.path_indices, worst, e.connection, e.side)
         gain, failures, attempts = self._score(rows, worst, connection_index, side_index)
         if gain < MIN_GAIN:
             return e
@@ -306,11 +312,11 @@ class ScopeScan:
             e, node=worst, kind="partition", failures=failures, attempts=attempts, gain=min(gain, e.gain)
         )  # only a more precise name, so the gain must not increase
 
-    def _score(self, inside: Mask, node: int, c: int, s: int) -> tuple[float, int, int]:
+    def _score(self, inside: Mask, node: int, connection_index: int, side_index: int) -> tuple[float, int, int]:
         """Return the gain, failures and attempts of an explanation, counting only the paths in the mask ``inside``."""
         f, n = int(self.f[inside].sum()), int(self.n[inside].sum())
         ratio = float(_log_ratio(np.array([float(f)]), np.array([float(n)]), self.p0)[0])
-        return ratio - float(self._penalty[node, c, s]), f, n
+        return ratio - float(self._penalty[node, connection_index, side_index]), f, n
 
     def _remaining_counts(self, remaining: Mask) -> tuple[Floats, Floats]:
         """Return the failures and attempts of the ``remaining`` paths, in the layout of :meth:`_count`."""
@@ -325,12 +331,12 @@ class ScopeScan:
 
         The connection axis is (both, fresh, pooled), and the side axis is (both, read, write).
         """
-        bins, length = self._slots[rows].ravel(), 4 * (self._size + 1)
-        width = self._slots.shape[1]
+        bins, length = self._count_bins[rows].ravel(), 4 * (self._scope_count + 1)
+        width = self._count_bins.shape[1]
         tables = []
         for counts in (self.f, self.n):
             flat = np.bincount(bins, np.repeat(counts[rows], width), length)
-            sums = flat.reshape(-1, 2, 2)[: self._size]
+            sums = flat.reshape(-1, 2, 2)[: self._scope_count]
             sums = np.concatenate([sums.sum(axis=1, keepdims=True), sums], axis=1)
             tables.append(np.concatenate([sums.sum(axis=2, keepdims=True), sums], axis=2))
         return tables[0], tables[1]
@@ -342,12 +348,12 @@ class ScopeScan:
         infinite for a scope that must not be picked.
         """
         scopes_per_kind = np.bincount(
-            self._order[(self._totals[1][:, 0, 0] > 0) & (self._order >= 0)], minlength=len(KINDS)
+            self._kind_ranks[(self._totals[1][:, 0, 0] > 0) & (self._kind_ranks >= 0)], minlength=len(KINDS)
         )
-        base = np.log(np.maximum(scopes_per_kind, 1))[np.maximum(self._order, 0)] + log(len(KINDS) + 1)
-        base[self._order == RANK[OPERATION_KIND]] += OPERATION_PENALTY_NATS
+        base = np.log(np.maximum(scopes_per_kind, 1))[np.maximum(self._kind_ranks, 0)] + log(len(KINDS) + 1)
+        base[self._kind_ranks == RANK[OPERATION_KIND]] += OPERATION_PENALTY_NATS
         base[self._favoured] -= FAVOUR_NATS
-        base[(self._order < 0) | np.isin(self._order, self._excluded_ranks)] = np.inf
+        base[(self._kind_ranks < 0) | np.isin(self._kind_ranks, self._excluded_ranks)] = np.inf
         steps = np.array([0.0, REFINEMENT_NATS, REFINEMENT_NATS])
         return np.asarray(base[:, None, None] + steps[None, :, None] + steps[None, None, :])
 
@@ -357,7 +363,7 @@ class ScopeScan:
         """Return the best explanation of the ``remaining`` paths, or None if no scope has a positive gain."""
         f, n = self._remaining_counts(remaining)
         gains = _log_ratio(f, n, self.p0) - self._penalty
-        gains[(self._order == RANK["path"])[:, None, None] & (f < MIN_PATH_FAILURES)] = -np.inf
+        gains[(self._kind_ranks == RANK["path"])[:, None, None] & (f < MIN_PATH_FAILURES)] = -np.inf
         score = _contrast(f, n, float(self.f[remaining].sum()), float(self.n[remaining].sum())) if contrast else gains
         score = np.where((gains > 0) & np.isfinite(gains), score, -np.inf)
         score[list(without)] = -np.inf
@@ -366,7 +372,7 @@ class ScopeScan:
         # Break ties by the order of kinds, then unqualified before qualified, then the scope that was seen first.
         ties = np.argwhere(score >= score.max() - 1e-6)
         node, connection_index, side_index = min(
-            ties.tolist(), key=lambda i: (self._order[i[0]], i[1] > 0, i[2] > 0, i)
+            ties.tolist(), key=lambda i: (self._kind_ranks[i[0]], i[1] > 0, i[2] > 0, i)
         )
         best = Explanation(
             node=node,

@@ -155,7 +155,9 @@ class CounterPipeline:
             return
         new = await self._store.run(self._store.actions_after, self.counter_triage.triage.applied)
         events = [event for recorded in new for event in self.counter_triage.apply_action(recorded, self.counter_set)]
-        await self._commit(events, placed=tuple((recorded.number, float(self.counter_set.at or 0)) for recorded in new))
+        await self._commit(
+            events, action_positions=tuple((recorded.number, float(self.counter_set.at or 0)) for recorded in new)
+        )
 
     async def run(self) -> None:
         """Read and process the feed until cancelled, backing off while it is unavailable."""
@@ -231,11 +233,11 @@ class CounterPipeline:
     async def _commit(
         self,
         events: list[IncidentEvent],
-        placed: tuple[ActionPosition, ...] = (),
+        action_positions: tuple[ActionPosition, ...] = (),
         causes: tuple[CausesAtTick, ...] = (),
     ) -> None:
-        if events or placed or causes:
-            inputs = TableInputs(placed=placed, causes=causes, reached=float(self.counter_set.at or 0))
+        if events or action_positions or causes:
+            inputs = TableInputs(placed=action_positions, causes=causes, reached=float(self.counter_set.at or 0))
             await self._committer.commit(events, lambda: Commit(tables=inputs))
 
     async def _write_checkpoint(self) -> None:

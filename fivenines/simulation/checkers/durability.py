@@ -41,15 +41,15 @@ class _DurableState:
 
     promised: Ballot = NO_BALLOT
     entries: dict[int, Ballot] = field(default_factory=dict)
-    table: int = 0
-    under_way: list[Append] = field(default_factory=list)
+    applied_lsn: int = 0
+    pending_appends: list[Append] = field(default_factory=list)
     ballot: Ballot = NO_BALLOT
     """The replica's ballot at the end of its previous step."""
 
     def mark_persisted(self, token: int) -> None:
         """Record that the appends up to ``token`` are on disk."""
-        while self.under_way and self.under_way[0].token <= token:
-            append = self.under_way.pop(0)
+        while self.pending_appends and self.pending_appends[0].token <= token:
+            append = self.pending_appends.pop(0)
             self.promised = max(self.promised, append.promised)
             if append.entries:
                 first = append.entries[0].lsn
@@ -59,7 +59,7 @@ class _DurableState:
 
     def certain_entries(self) -> dict[int, Ballot]:
         """Return the entries that no append in progress at a power-off can have overwritten."""
-        first = min((append.entries[0].lsn for append in self.under_way if append.entries), default=None)
+        first = min((append.entries[0].lsn for append in self.pending_appends if append.entries), default=None)
         return {lsn: ballot for lsn, ballot in self.entries.items() if first is None or lsn < first}
 
 
@@ -101,10 +101,10 @@ class DurabilityChecker:
         stored = self._state_of(group)
         if group.node not in self._exempt:
             self._check_recovery(group, stored, state)
-        stored.under_way.clear()
+        stored.pending_appends.clear()
         stored.promised, stored.ballot = state.promised, state.promised
         stored.entries = {entry.lsn: entry.ballot for entry in state.entries}
-        stored.table = state.applied
+        stored.applied_lsn = state.applied
 
     def _check_recovery(self, group: Watched, stored: _DurableState, recovered: Recovered) -> None:
         replica = f"{group.node} {group.name}"
@@ -114,7 +114,7 @@ class DurabilityChecker:
             )
         held = {entry.lsn: entry.ballot for entry in recovered.entries}
         for lsn, ballot in stored.certain_entries().items():
-            if lsn > max(recovered.applied, stored.table) and held.get(lsn, NO_BALLOT) < ballot:
+            if lsn > max(recovered.applied, stored.applied_lsn) and held.get(lsn, NO_BALLOT) < ballot:
                 last = recovered.entries[-1].lsn if recovered.entries else recovered.applied
                 self._record_violation(
                     "durable_stays", f"{replica} had LSN {lsn} on its disk and comes back without it, up to {last}"
@@ -127,10 +127,10 @@ class DurabilityChecker:
         if isinstance(event, Persisted):
             stored.mark_persisted(event.token)
         elif isinstance(event, SnapshotInstalled):
-            stored.table = max(stored.table, event.lsn)
+            stored.applied_lsn = max(stored.applied_lsn, event.lsn)
         for effect in effects:
             if isinstance(effect, Append):
-                stored.under_way.append(effect)
+                stored.pending_appends.append(effect)
             elif isinstance(effect, Accepted):
                 self._check_copies(group, effect.lsn, stored.ballot)
         # A leader may accept a write and resign in one step, so the write belongs to the ballot from before the step.
@@ -145,7 +145,7 @@ class DurabilityChecker:
         holders = {
             node: True
             for node, stored in (self._deleted.get(group.name, {}) | self._stored[group.name]).items()
-            if stored.entries.get(lsn) == ballot or lsn <= stored.table
+            if stored.entries.get(lsn) == ballot or lsn <= stored.applied_lsn
         }
         holders |= {
             node: True for node in self._exempt if self._lost_to_damage.get((group.name, node), {}).get(lsn) == ballot

@@ -34,8 +34,8 @@ class SplitChecker:
         self._verdict, self._now = verdict, now
         self._lsn: dict[str, int] = {}
         self._rows: dict[str, dict[Position, bytes]] = {}
-        self._sealed: dict[str, dict[Position, bytes]] = {}
-        self._inherited: dict[str, dict[Position, bytes]] = {}
+        self._rows_at_seal: dict[str, dict[Position, bytes]] = {}
+        self._rows_at_open: dict[str, dict[Position, bytes]] = {}
 
     def apply_entry(self, group: str, entry: Entry) -> None:
         """Apply a log entry to the model, unless another replica has already applied it."""
@@ -50,22 +50,24 @@ class SplitChecker:
                 rows.pop(position, None)
             else:
                 rows[position] = change.body
-        if (split_rows.SEALED in marks or group in self._sealed) and self._sealed.setdefault(group, dict(rows)) != rows:
+        if (split_rows.SEALED in marks or group in self._rows_at_seal) and self._rows_at_seal.setdefault(
+            group, dict(rows)
+        ) != rows:
             self._record_violation(f"{group} changes a row at LSN {entry.lsn}, after its seal")
-        if split_rows.OPEN in marks and group not in self._inherited:
-            self._inherited[group] = dict(rows)
+        if split_rows.OPEN in marks and group not in self._rows_at_open:
+            self._rows_at_open[group] = dict(rows)
             self._check_child(group)
 
     def _check_child(self, child: str) -> None:
         """Check that a child's parent is sealed and, once both children are open, that they hold all its rows."""
         parent = lineage.parent_id(child)
-        if parent is None or parent not in self._sealed:
+        if parent is None or parent not in self._rows_at_seal:
             self._record_violation(f"{child} serves, but its parent is not sealed")
             return
-        lower, upper = (self._inherited.get(parent + half) for half in lineage.HALVES)
+        lower, upper = (self._rows_at_open.get(parent + half) for half in lineage.HALVES)
         if lower is None or upper is None:
             return
-        actual, expected = sorted(lower.items()) + sorted(upper.items()), sorted(self._sealed[parent].items())
+        actual, expected = sorted(lower.items()) + sorted(upper.items()), sorted(self._rows_at_seal[parent].items())
         if actual != expected:
             wrong = sorted({*actual} ^ {*expected})
             self._record_violation(

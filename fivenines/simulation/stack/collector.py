@@ -33,12 +33,12 @@ COMMIT_SECONDS = (0.001, 0.006)
 class SimulatedCollector:
     """A collector that can be stopped and restarted. Canaries send it batches, and the alarm engine reads its feed."""
 
-    def __init__(self, config: CollectorConfig, rng: random.Random, note: TraceWriter) -> None:
+    def __init__(self, config: CollectorConfig, rng: random.Random, write_trace: TraceWriter) -> None:
         customers = config.customers.model_copy(
             update={"csm_port": None}
         )  # SDK events are passed in directly, not through a socket
         self._config = config.model_copy(update={"customers": customers})
-        self._rng, self._note = rng, note
+        self._rng, self._write_trace = rng, write_trace
         self._collector: process.Collector | None = None
         self._listeners: list[RequestHandler] = []
         self._ended: asyncio.Future[None]
@@ -66,7 +66,7 @@ class SimulatedCollector:
     @asynccontextmanager
     async def _listening(self, collector: process.Collector) -> AsyncIterator[None]:
         """Make the collector reachable for the duration of the block. This replaces its HTTP server."""
-        collector.board.add_listener(self._notify_listeners)
+        collector.confirmations.add_listener(self._notify_listeners)
         self._collector, self._ended = collector, asyncio.get_running_loop().create_future()
         flushing = asyncio.create_task(self._flush_periodically(collector))
         try:
@@ -130,7 +130,7 @@ class SimulatedCollector:
             reading.cancel()
         for entry in entries:
             requests = sum(sum(summary.counts.values()) for summary in entry.readings)
-            self._note("stored", f"{entry.cursor} of {entry.host}: {requests} requests")
+            self._write_trace("stored", f"{entry.cursor} of {entry.host}: {requests} requests")
         return entries
 
 

@@ -81,7 +81,7 @@ class SimulatedControl:
                 await self._processes.kill(name)
             for name in fault_plan.freeze:
                 self._region.freeze(_zone_of_process(name))
-            for name in fault_plan.tell:
+            for name in fault_plan.send_to:
                 await self._add_to_process(name, fault_id, fault)
         except (FaultRefused, NotHere) as error:
             raise ControlError(str(error)) from error
@@ -102,14 +102,14 @@ class SimulatedControl:
             self._region.thaw(_zone_of_process(name))
         for name in active.plan.kill:
             await self._processes.release(name)
-        for name in active.plan.tell:
+        for name in active.plan.send_to:
             await self._remove_from_process(name, identity, active.fault)
         self._region.note("fault", f"{identity} {active.fault.kind} removed")
         return {"id": identity, "removed_at": time.time()}
 
     async def _add_to_process(self, process: str, fault_id: str, fault: Fault) -> None:
         if process == "dns":
-            self._region.names.admin.installed[fault_id] = fault
+            self._region.dns.admin.installed[fault_id] = fault
         elif process == "traffic":
             self._customers.add(fault_id, fault)
         elif process.startswith("canary-"):
@@ -119,7 +119,7 @@ class SimulatedControl:
 
     async def _remove_from_process(self, process: str, fault_id: str, fault: Fault) -> None:
         if process == "dns":
-            del self._region.names.admin.installed[fault_id]
+            del self._region.dns.admin.installed[fault_id]
         elif process == "traffic":
             self._customers.remove(fault_id)
         elif process.startswith("canary-"):

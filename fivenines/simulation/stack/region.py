@@ -77,17 +77,21 @@ class NetworkedRegion(World):
     """A simulated store region whose routers, DNS server and metrics endpoints listen on simulated sockets."""
 
     def __init__(
-        self, seed: int, recorder: RunRecorder, config: ClusterConfig, between: SimulatedNetwork | None = None
+        self,
+        seed: int,
+        recorder: RunRecorder,
+        config: ClusterConfig,
+        inter_region_network: SimulatedNetwork | None = None,
     ) -> None:
-        super().__init__(seed, RegionOptions(archived=True), recorder, config, between)
+        super().__init__(seed, RegionOptions(archived=True), recorder, config, inter_region_network)
         loop = asyncio.get_running_loop()
         assert isinstance(loop, NetworkedLoop)
         self._registries: dict[str, CollectorRegistry] = {}
         self.sockets = loop.sockets
         self.sockets.note = self.note
-        self.names = Responder(self.topology, config.domain)
+        self.dns = Responder(self.topology, config.domain)
         self.sockets.serve_datagrams(
-            self.topology.dns.host, self.topology.dns.port, partial(self.names.respond, tcp=False)
+            self.topology.dns.host, self.topology.dns.port, partial(self.dns.respond, tcp=False)
         )
         self._certificates = cast("ssl.SSLContext", _RouterCertificates(self.topology, self.faults))
 
@@ -97,13 +101,13 @@ class NetworkedRegion(World):
             super().ports(), front=lambda _config, _topology: self._serve, metrics=self._serve_node_metrics
         )
 
-    async def _serve(self, router: Router, back: RouterBack, faults: FaultSet) -> None:
+    async def _serve(self, router: Router, backend: RouterBack, faults: FaultSet) -> None:
         """Serve a router's customer-facing API."""
         registry = ScrapedMetricsRegistry(self.wall_clock())
         self._registries[router.name] = registry.unfiltered
         await serve_router(
             router,
-            back,
+            backend,
             self.config,
             self.topology,
             faults=faults,
@@ -169,10 +173,10 @@ class NetworkedRegion(World):
         running = self.zones.get(name)
         if running is None:
             return
-        async with self._changing[name]:
+        async with self._zone_locks[name]:
             await running.components.close()
             for node in running.zone.nodes:
-                self.watch.closed(node.name)
+                self.checkers.closed(node.name)
             del self.zones[name]
             await running.end(crash=False)
         await self._start_zone(name)

@@ -74,20 +74,20 @@ class SimulatedStack:
         topology: Topology,
         seed: int,
         recorder: RunRecorder,
-        between: SimulatedNetwork | None = None,
+        inter_region_network: SimulatedNetwork | None = None,
     ) -> None:
         self.config, self.topology = config, topology
-        self.region = NetworkedRegion(seed, recorder, config.cluster, between)
+        self.region = NetworkedRegion(seed, recorder, config.cluster, inter_region_network)
         self.collector = SimulatedCollector(config.collector, self.region.rng_for("collector"), self.region.note)
         self.customers = SimulatedCustomers(config.traffic, self.collector.receive_sdk_event)
-        self._faults: dict[str, dict[str, CanaryFault]] = {zone: {} for zone in config.canary.zones}
+        self._canary_faults: dict[str, dict[str, CanaryFault]] = {zone: {} for zone in config.canary.zones}
         self.control = SimulatedControl(
             config,
             topology,
             processes=self,
             region=self.region,
             customers=self.customers,
-            canaries=self._faults,
+            canaries=self._canary_faults,
         )
         self._mitigations = _SimulatedMitigations(topology, self.control, self.region)
         self._running: dict[str, asyncio.Task[None]] = {}
@@ -145,10 +145,10 @@ class SimulatedStack:
 
     def _start_canary(self, zone: str) -> None:
         ports = canary.Ports(
-            way=self._build_transport,
+            build_transport=self._build_transport,
             confirmations=lambda _config, _token: [SimulatedConfirmationSource(self.collector)],
             serve=_serve_echo,
-            faults=self._faults[zone],
+            faults=self._canary_faults[zone],
         )
         self._running[f"canary-{zone}"] = asyncio.create_task(canary.run(self.config.canary, zone, ports=ports))
 
@@ -170,12 +170,12 @@ class SimulatedStack:
         """Return the environment through which a drill uses this stack."""
         return DrillEnvironment(
             control=self.control,
-            judgement=self.alarm_engine,
+            alarm_engine=self.alarm_engine,
             zones=_SimulatedZoneAdmin(self.region),
             topology=self.topology,
             first_endpoint=self.config.cluster.endpoints[0],
-            customer=self._open_store_client,
-            look_seconds=POLL_SECONDS,
+            open_store_client=self._open_store_client,
+            poll_seconds=POLL_SECONDS,
             region=self.config.cluster.region,
         )
 
@@ -213,7 +213,7 @@ class _SimulatedMitigations(Mitigations):
     async def _withdraw(self, routers: frozenset[str]) -> None:
         if len(routers) > len(self._topology.routers) / 2:
             raise MitigationRefused("at most half of the routers may be taken out of the DNS")
-        self._region.names.admin.withdrawn = routers
+        self._region.dns.admin.withdrawn = routers
 
 
 class _SimulatedZoneAdmin:

@@ -17,17 +17,17 @@ holds for both timing configurations of the simulation.
 class DriftingClock:
     """A callable clock that showed ``reading`` at the true time ``since``, and has run at ``rate`` from then on."""
 
-    true: Callable[[], float]
+    true_time: Callable[[], float]
     reading: float
     since: float
     rate: float = 1.0
 
     def __call__(self) -> float:
         """Return the machine's current monotonic time in seconds."""
-        return self.reading + self.rate * (self.true() - self.since)
+        return self.reading + self.rate * (self.true_time() - self.since)
 
     def run_at(self, rate: float) -> None:
         """Run faster or slower from now on, without a jump."""
         assert abs(rate - 1.0) <= RATE_BOUND, rate
-        self.reading, self.since = self(), self.true()
+        self.reading, self.since = self(), self.true_time()
         self.rate = rate

@@ -29,11 +29,13 @@ async def maybe_deploy(world: World, client: SimulatedClient) -> None:
     serving = list(world.config.zones)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(_send_traffic(world, client, serving, tasks))
-        for readable_format, zone in itertools.product(sorted({max(world.marks.values()), NEWEST}), world.config.zones):
+        for readable_format, zone in itertools.product(
+            sorted({max(world.written_formats.values()), NEWEST}), world.config.zones
+        ):
             serving.remove(zone)
             await asyncio.sleep(DRAIN_SECONDS)
             world.note("deployment", f"{zone} gets a version that reads format {readable_format}")
-            world.reads[zone] = readable_format
+            world.readable_formats[zone] = readable_format
             await world.restart(zone)
             if (reason := await _wait_until_ready(world, zone)) is not None:
                 world.verdict.record_violation(

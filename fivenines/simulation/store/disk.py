@@ -33,7 +33,7 @@ class SimulatedDisk:
         self._rng = rng or random.Random(component)
         self._directory = MemoryDirectory()
         self._databases: dict[str, MemoryDatabase] = {}
-        self._steps: int | None = None
+        self._changes_until_failure: int | None = None
         self.off = False
         """True from a power-off until the node that was using the disk is closed."""
         self.current_work: Callable[[], object] | None = None
@@ -55,12 +55,12 @@ class SimulatedDisk:
             with contextlib.suppress(OSError, apsw.Error):
                 self.current_work()
         # A disk that is not in use gets its power back at once.
-        self.off, self.current_work, self._steps = bool(self._databases), None, None
+        self.off, self.current_work, self._changes_until_failure = bool(self._databases), None, None
         self._directory = self._directory.after_power_off(self._rng)
 
     def fail_after(self, steps: int | None) -> None:
         """Let ``steps`` more file changes succeed and fail all later ones; None removes the limit."""
-        self._steps = steps
+        self._changes_until_failure = steps
 
     def wipe(self) -> None:
         """Replace the disk with an empty one."""
@@ -163,10 +163,10 @@ class SimulatedDisk:
     def _before_change(self, *, grows: bool = False) -> None:
         """Raise OSError if the power is off, the step limit is reached, or a growing file meets a full disk."""
         self._check_power()
-        if self._steps is not None:
-            if self._steps == 0:
+        if self._changes_until_failure is not None:
+            if self._changes_until_failure == 0:
                 raise OSError(errno.EIO, os.strerror(errno.EIO))
-            self._steps -= 1
+            self._changes_until_failure -= 1
         if grows and self._faults is not None and self._faults.disk_full(self._component):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 

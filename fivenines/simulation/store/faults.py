@@ -59,7 +59,7 @@ class FaultExecutor:
 
     async def begin(self, fault: PlannedFault) -> UndoFault:
         """Apply the fault now, and return the function that undoes it."""
-        return await self._handlers.get(fault.trouble, self._install)(fault)
+        return await self._handlers.get(fault.kind, self._install)(fault)
 
     async def _run_fault(self, fault: PlannedFault) -> None:
         self._world.note("strike", str(fault))
@@ -83,14 +83,14 @@ class FaultExecutor:
     # --- machine faults ---------------------------------------------------------------------------------------------
 
     async def _stop_node(self, fault: PlannedFault, *, crash: bool) -> UndoFault:
-        (node,) = fault.places
+        (node,) = fault.targets
         await self._world.take_down(node, crash=crash)
         return lambda: self._world.bring_up(node)
 
     async def _crash_in_fsync(self, fault: PlannedFault) -> UndoFault:
         """Slow the disk down so that unsynced writes accumulate, then cut the power."""
         undo_slow_disk = await self._install(
-            PlannedFault(fault.at, PlannedFaultKind.SLOW_DISK, fault.places, fault.seconds, fault.amount)
+            PlannedFault(fault.at, PlannedFaultKind.SLOW_DISK, fault.targets, fault.seconds, fault.amount)
         )
         await asyncio.sleep(fault.seconds / 2)
         undo = await self._stop_node(fault, crash=True)
@@ -99,10 +99,10 @@ class FaultExecutor:
 
     async def _damage_disk(self, fault: PlannedFault) -> UndoFault:
         """Crash a node, and then wipe its disk or flip random bits on it."""
-        (node,) = fault.places
+        (node,) = fault.targets
         undo = await self._stop_node(fault, crash=True)
         self._world.expect_disk_damage(node)
-        if fault.trouble is PlannedFaultKind.WIPE:
+        if fault.kind is PlannedFaultKind.WIPE:
             self._world.disks[node].wipe()
         for _ in range(int(fault.amount)):
             self._world.note("rot", f"{node}: {self._world.disks[node].flip_random_bit()}")
@@ -110,7 +110,7 @@ class FaultExecutor:
 
     async def _corrupt_rows(self, fault: PlannedFault) -> UndoFault:
         """Corrupt the items of a running node. The store must repair them itself, so there is nothing to undo."""
-        (name,) = fault.places
+        (name,) = fault.targets
         node = self._world.node(name)
         if node is not None and node.items.damaged is None:
             self._world.expect_disk_damage(name)
@@ -121,7 +121,7 @@ class FaultExecutor:
         return _no_undo
 
     async def _zones_off(self, fault: PlannedFault) -> UndoFault:
-        names = self._world.config.zones if fault.trouble is PlannedFaultKind.REGION_OFF else fault.places
+        names = self._world.config.zones if fault.kind is PlannedFaultKind.REGION_OFF else fault.targets
         await self._world.zones_off(*names)
 
         async def power_on() -> None:
@@ -130,7 +130,7 @@ class FaultExecutor:
         return power_on
 
     async def _pause(self, fault: PlannedFault) -> UndoFault:
-        (node,) = fault.places
+        (node,) = fault.targets
         zone = self._world.zones.get(self._world.zone_of[node])
         if zone is None or not zone.components.up(node):
             return _no_undo
@@ -142,7 +142,7 @@ class FaultExecutor:
         return resume
 
     async def _break_link(self, fault: PlannedFault) -> UndoFault:
-        repair = self._world.network.break_link(*fault.places)
+        repair = self._world.network.break_link(*fault.targets)
 
         async def undo() -> None:
             repair()
@@ -150,7 +150,7 @@ class FaultExecutor:
         return undo
 
     async def _change_clock_rate(self, fault: PlannedFault) -> UndoFault:
-        (node,) = fault.places
+        (node,) = fault.targets
         self._world.clocks[node].run_at(1.0 + RATE_BOUND * fault.amount)
         return _no_undo
 
@@ -186,16 +186,16 @@ class FaultExecutor:
 
 def to_cluster_fault(fault: PlannedFault) -> Fault:
     """Convert a planned fault to the fault model of the real store."""
-    is_network_fault = fault.trouble in (
+    is_network_fault = fault.kind in (
         PlannedFaultKind.CUT,
         PlannedFaultKind.CUT_ONE_WAY,
         PlannedFaultKind.DROP,
         PlannedFaultKind.DELAY,
     )
     target: dict[str, object] = (
-        dict(zip(("from", "to"), map(_path_end, fault.places), strict=True))
+        dict(zip(("from", "to"), map(_path_end, fault.targets), strict=True))
         if is_network_fault
-        else {"node": fault.places[0]}
+        else {"node": fault.targets[0]}
     )
     extra: dict[PlannedFaultKind, dict[str, object]] = {
         PlannedFaultKind.CUT: {"kind": "partition"},
@@ -207,7 +207,7 @@ def to_cluster_fault(fault: PlannedFault) -> Fault:
         PlannedFaultKind.STALL_ARCHIVE: {"kind": "archive_stall"},
         PlannedFaultKind.SKEW: {"kind": "skew", "seconds": fault.amount},
     }
-    return Fault.model_validate({**target, **extra[fault.trouble]})
+    return Fault.model_validate({**target, **extra[fault.kind]})
 
 
 def _path_end(name: str) -> object:

@@ -36,7 +36,7 @@ class GlobalRun:
     """One multi-region run with its regions, clients and planned faults. Create it inside a virtual loop."""
 
     def __init__(self, seed: int, mode: Mode, recorder: RunRecorder) -> None:
-        self._stage, self._strong, self._history = recorder, mode == "strong", History()
+        self._recorder, self._strong, self._history = recorder, mode == "strong", History()
         rng = self._rng = random.Random(f"{seed} regions")
         count = 3 if self._strong else rng.choice([2, 2, 3])
         self.regions = SimulatedRegions(seed, recorder, mode, count=count, witness=self._strong and rng.random() < 0.5)
@@ -70,11 +70,7 @@ class GlobalRun:
         skewed = [PlannedFault(0.0, PlannedFaultKind.SKEW, node, FAULTY_SECONDS, skew) for node in nodes.values()]
         return (
             *skewed,
-            *(
-                fault
-                for fault in faults
-                if fault.trouble not in (*DAMAGE, PlannedFaultKind.SKEW, PlannedFaultKind.TABLE)
-            ),
+            *(fault for fault in faults if fault.kind not in (*DAMAGE, PlannedFaultKind.SKEW, PlannedFaultKind.TABLE)),
         )
 
     async def run(self, report: RunReport) -> History:
@@ -83,20 +79,20 @@ class GlobalRun:
         await asyncio.sleep(SETTLE_SECONDS)
         await self._run_region_outage()
         splitting = SplitWorkload(self._rng.choice(list(self.regions.worlds.values())))
-        splits = asyncio.create_task(splitting.run(self._stage.now() + FAULTY_SECONDS + RECOVERY_SECONDS))
+        splits = asyncio.create_task(splitting.run(self._recorder.now() + FAULTY_SECONDS + RECOVERY_SECONDS))
         await self._run_fault_phase()
         await asyncio.gather(splits, asyncio.sleep(RECOVERY_SECONDS))
         await splitting.check()
         await self._check_convergence()
-        report.elections = sum(world.watch.agreement.elections for world in self.regions.worlds.values())
-        report.strikes.update(fault.trouble.value for faults in self._planned_faults.values() for fault in faults)
+        report.elections = sum(world.checkers.agreement.elections for world in self.regions.worlds.values())
+        report.faults.update(fault.kind.value for faults in self._planned_faults.values() for fault in faults)
         return self._history
 
     def _record_violation(self, promise: str, text: str) -> None:
-        self._stage.verdict.record_violation(promise, self._stage.now(), text)
+        self._recorder.verdict.record_violation(promise, self._recorder.now(), text)
 
     async def _run_traffic(self, seconds: float) -> None:
-        until = self._stage.now() + seconds
+        until = self._recorder.now() + seconds
         await asyncio.gather(asyncio.sleep(seconds), *(client.run(until) for client in self._clients))
 
     async def _run_region_outage(self) -> None:
@@ -121,7 +117,7 @@ class GlobalRun:
         )
         executors = {name: FaultExecutor(world) for name, world in regions.worlds.items()}
         for name, executor in executors.items():
-            executor.schedule(self._planned_faults[name], self._stage.now())
+            executor.schedule(self._planned_faults[name], self._recorder.now())
         traffic = asyncio.create_task(self._run_traffic(FAULTY_SECONDS))
         # The traffic ends during a cut, so that the last writes of many items are concurrent.
         for seconds in (rng.uniform(0.5, 6.0), FAULTY_SECONDS):
@@ -141,7 +137,7 @@ class GlobalRun:
         for number, sk in itertools.product(range(self._profile.keys), SLOTS):
             await self._check_item(f"k{number}", sk)
         if self._strong:
-            consistency.check_history(self._history, SLOTS, self._stage.verdict, self._stage.now())
+            consistency.check_history(self._history, SLOTS, self._recorder.verdict, self._recorder.now())
         for comparison in await self.regions.scrub():
             if not comparison["clean"] or comparison["in_flight"]:
                 self._record_violation("regions_equal", f"the scrub finds {comparison}")
@@ -161,12 +157,7 @@ class GlobalRun:
         elif not self._strong:
             skews = [
                 0.0,
-                *(
-                    s.amount
-                    for plan in self._planned_faults.values()
-                    for s in plan
-                    if s.trouble is PlannedFaultKind.SKEW
-                ),
+                *(s.amount for plan in self._planned_faults.values() for s in plan if s.kind is PlannedFaultKind.SKEW),
             ]
             operations = [operation for operation in self._history.for_key(pk) if operation.sk == sk]
             if broken := last_writer.check_final_value(

@@ -45,7 +45,7 @@ class ReplicaMoveWorkload:
         )  # fmt: skip
 
     @contextmanager
-    def _control_moves(self) -> Iterator[None]:
+    def _patch_control_plane(self) -> Iterator[None]:
         """Make the control plane carry out this workload's moves instead of its own.
 
         Also keep the logs short and the snapshot chunks tiny. A move of this small table then needs a snapshot of many
@@ -61,7 +61,7 @@ class ReplicaMoveWorkload:
 
     async def run(self, until: float) -> None:
         """Keep writing, and order another move every few seconds."""
-        with self._control_moves():
+        with self._patch_control_plane():
             while (began := self._now()) < until - QUIET_SECONDS:
                 self._order_move()
                 while self._now() < began + NEXT_MOVE_SECONDS:
@@ -77,7 +77,7 @@ class ReplicaMoveWorkload:
         so hide the bug.
         """
         verdict, until = self._world.verdict, self._now() + TIMEOUT_SECONDS
-        with self._control_moves():
+        with self._patch_control_plane():
             self._order_move()
             while not all(map(self._is_done, self._moves)) and not verdict.broken:
                 if (
@@ -94,8 +94,8 @@ class ReplicaMoveWorkload:
                 await asyncio.sleep(GAP_SECONDS)
         consistency.check_history(self._history, SLOTS, verdict, self._now())
 
-    async def _send_random_operation(self, kinds: tuple[OperationKind, ...], keys: int) -> OperationOutcome:
-        key, zone = f"moved {self._rng.randrange(keys)}", self._rng.choice(self._world.config.zones)
+    async def _send_random_operation(self, kinds: tuple[OperationKind, ...], key_count: int) -> OperationOutcome:
+        key, zone = f"moved {self._rng.randrange(key_count)}", self._rng.choice(self._world.config.zones)
         return (await self._client.perform(self._rng.choice(kinds), key, SLOTS[0], zone)).outcome
 
     def _complete_groups(self) -> list[HostedGroup]:

@@ -73,15 +73,15 @@ class PlannedFault:
     """
 
     at: float
-    trouble: PlannedFaultKind
-    places: tuple[str, ...]
+    kind: PlannedFaultKind
+    targets: tuple[str, ...]
     seconds: float
     amount: float = 0.0
 
     def __str__(self) -> str:
         """Format the fault as one line of a plan."""
         amount = f" ({self.amount:.3g})" if self.amount else ""
-        return f"{self.trouble} {' to '.join(self.places)}{amount} for {self.seconds:.2f} s"
+        return f"{self.kind} {' to '.join(self.targets)}{amount} for {self.seconds:.2f} s"
 
 
 @dataclass(frozen=True, slots=True)

@@ -47,8 +47,8 @@ class SimulatedNetwork:
         self._rng, self._trace = rng, trace
         self._loop = asyncio.get_running_loop()
         self._carriers = {zone: _Carrier(self, zone) for zone in zones}
-        self._broken: dict[frozenset[str], int] = {}
-        self._links: dict[frozenset[str], int] = {}
+        self._break_counts: dict[frozenset[str], int] = {}
+        self._connection_ids: dict[frozenset[str], int] = {}
         self._last_connection_id = 0
         self._sent = 0
 
@@ -68,7 +68,7 @@ class SimulatedNetwork:
     def down(self, zone: str) -> None:
         """Mark a zone's process as stopped, which the other zones notice at once."""
         self._carriers[zone].running = False
-        for link in [link for link in self._links if zone in link]:
+        for link in [link for link in self._connection_ids if zone in link]:
             self._cut(link, "lost")
 
     def _dial(self, link: frozenset[str]) -> None:
@@ -76,13 +76,13 @@ class SimulatedNetwork:
 
     def _connect(self, link: frozenset[str]) -> None:
         """Connect two running zones, or retry later if their link is broken. Incompatible formats disconnect them."""
-        if link in self._links or not all(self._carriers[zone].running for zone in link):
+        if link in self._connection_ids or not all(self._carriers[zone].running for zone in link):
             return
-        if self._broken.get(link):
+        if self._break_counts.get(link):
             self._dial(link)
             return
         self._last_connection_id += 1
-        self._links[link] = self._last_connection_id
+        self._connection_ids[link] = self._last_connection_id
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are connected")
         for here, there in permutations(sorted(link)):
             if not self._carriers[here].formats.met(there, self._carriers[there].formats.reads):
@@ -90,7 +90,7 @@ class SimulatedNetwork:
                 return
 
     def _cut(self, link: frozenset[str], reason: str) -> None:
-        self._links.pop(link)
+        self._connection_ids.pop(link)
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are cut off: {reason}")
         for here, there in permutations(sorted(link)):
             if self._carriers[here].running:
@@ -99,16 +99,20 @@ class SimulatedNetwork:
     def break_link(self, zone: str, other: str) -> Callable[[], None]:
         """Drop all traffic between two zones, which notice after a while; return a function that repairs it."""
         link = frozenset((zone, other))
-        self._broken[link] = self._broken.get(link, 0) + 1
-        self._loop.call_later(SILENCE_SECONDS, self._notice_silence, link, self._links.get(link))
+        self._break_counts[link] = self._break_counts.get(link, 0) + 1
+        self._loop.call_later(SILENCE_SECONDS, self._notice_silence, link, self._connection_ids.get(link))
 
         def repair() -> None:
-            self._broken[link] -= 1
+            self._break_counts[link] -= 1
 
         return repair
 
     def _notice_silence(self, link: frozenset[str], connection_id: int | None) -> None:
-        if connection_id is not None and self._broken.get(link) and self._links.get(link) == connection_id:
+        if (
+            connection_id is not None
+            and self._break_counts.get(link)
+            and self._connection_ids.get(link) == connection_id
+        ):
             self._cut(link, "silent")
             self._dial(link)
 
@@ -116,12 +120,12 @@ class SimulatedNetwork:
 
     def links_of(self, zone: str) -> frozenset[str]:
         """Return the zones to which ``zone`` is connected."""
-        return frozenset(other for link in self._links if zone in link for other in link if other != zone)
+        return frozenset(other for link in self._connection_ids if zone in link for other in link if other != zone)
 
     def send(self, zone: str, to: str, frame: Frame) -> str | None:
         """Send a frame; return None, or the reason why it cannot be sent."""
         link = frozenset((zone, to))
-        connection_id = self._links.get(link)
+        connection_id = self._connection_ids.get(link)
         if connection_id is None:
             return "unreachable"
         if frame.kind == FrameKind.FORMAT:  # As on TCP, nothing overtakes it.
@@ -148,7 +152,7 @@ class SimulatedNetwork:
         return delay
 
     def _deliver(self, link: frozenset[str], connection_id: int, to: str, frame: Frame) -> None:
-        if self._links.get(link) != connection_id or self._broken.get(link):
+        if self._connection_ids.get(link) != connection_id or self._break_counts.get(link):
             return
         self._trace.note(
             self._loop.time(), _KINDS[frame.kind], f"{frame.sender} > {frame.receiver} {type(frame.body).__name__}"

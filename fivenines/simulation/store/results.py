@@ -21,7 +21,7 @@ class RunReport:
     digest: str = ""
     broken: list[Violation] = field(default_factory=list)
     operations: Counter[str] = field(default_factory=Counter)
-    strikes: Counter[str] = field(default_factory=Counter)
+    faults: Counter[str] = field(default_factory=Counter)
     events: Counter[str] = field(default_factory=Counter)
     elections: int = 0
     seconds: float = 0.0
@@ -39,7 +39,7 @@ class RunTotals:
     cpu_seconds: float = 0.0
     elections: int = 0
     operations: Counter[str] = field(default_factory=Counter)
-    strikes: Counter[str] = field(default_factory=Counter)
+    faults: Counter[str] = field(default_factory=Counter)
     failures: dict[int, list[Violation]] = field(default_factory=dict)
     _digests: dict[int, str] = field(default_factory=dict)
     _seen: set[int] = field(default_factory=set)
@@ -70,7 +70,7 @@ class RunTotals:
         self.seconds += report.seconds
         self.elections += report.elections
         self.operations += report.operations
-        self.strikes += report.strikes
+        self.faults += report.faults
         self._seen.add(report.seed)
 
     def format_table(self) -> str:
@@ -79,7 +79,7 @@ class RunTotals:
             ("worlds", f"{self.worlds} ({self.runs} runs)"),
             ("simulated", f"{self.seconds / 3600:.2f} hours"),
             ("operations", _format_counts(self.operations)),
-            ("faults", f"{self.strikes.total()}: {_format_counts(self.strikes)}"),
+            ("faults", f"{self.faults.total()}: {_format_counts(self.faults)}"),
             ("elections", str(self.elections)),
             ("CPU a run", f"{self.cpu_seconds / max(1, self.runs):.3f} s"),
             ("failed", str(len(self.failures))),
@@ -93,7 +93,7 @@ class RunTotals:
             "runs": self.runs,
             "simulated_seconds": round(self.seconds, 3),
             "operations": dict(sorted(self.operations.items())),
-            "faults": dict(sorted(self.strikes.items())),
+            "faults": dict(sorted(self.faults.items())),
             "elections": self.elections,
             "cpu_seconds_per_run": round(self.cpu_seconds / max(1, self.runs), 4),
             "failures": [

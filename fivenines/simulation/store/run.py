@@ -36,10 +36,10 @@ RUN_SECONDS = WARM_UP_SECONDS + FAULTY_SECONDS + RECOVERY_SECONDS
 class RunOptions:
     """The parameters drawn from a seed before its run: region, network conditions, client traffic and faults."""
 
-    size: RegionOptions
-    weather: NetworkConditions
-    habits: TrafficProfile
-    strikes: tuple[PlannedFault, ...]
+    region: RegionOptions
+    network: NetworkConditions
+    traffic: TrafficProfile
+    faults: tuple[PlannedFault, ...]
 
 
 def draw_options(seed: int) -> RunOptions:
@@ -106,17 +106,17 @@ async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorde
     loop = asyncio.get_running_loop()
     began = loop.time()
     faults_end_at, ends_at = began + WARM_UP_SECONDS + FAULTY_SECONDS, began + RUN_SECONDS
-    world = World(seed, chosen.size, recorder)
-    world.network.conditions = chosen.weather
+    world = World(seed, chosen.region, recorder)
+    world.network.conditions = chosen.network
     await world.start()
     workloads = choose_workloads(world)
     tasks = [asyncio.create_task(workload.run(ends_at)) for workload in workloads]
     history = History()
-    clients = _create_clients(world, chosen.habits, history)
+    clients = _create_clients(world, chosen.traffic, history)
     await asyncio.sleep(began + WARM_UP_SECONDS - loop.time())
     tasks += [asyncio.create_task(client.run(ends_at)) for client in clients]
     executor = FaultExecutor(world)
-    executor.schedule(chosen.strikes, began)
+    executor.schedule(chosen.faults, began)
     while loop.time() < faults_end_at and not recorder.verdict.broken:
         await asyncio.sleep(min(1.0, faults_end_at - loop.time()))
     if not recorder.verdict.broken:
@@ -127,11 +127,11 @@ async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorde
         await asyncio.gather(*tasks)
         for workload in workloads:
             await workload.check()
-        await convergence.check_recovery(world, history, clients[0], keys=chosen.habits.keys, calm_at=faults_end_at)
+        await convergence.check_recovery(world, history, clients[0], keys=chosen.traffic.keys, calm_at=faults_end_at)
         await deployment.maybe_deploy(world, clients[0])
     check_history(history, SLOTS, recorder.verdict, loop.time())
-    report.elections = world.watch.agreement.elections
-    report.strikes.update(fault.trouble.value for fault in chosen.strikes)
+    report.elections = world.checkers.agreement.elections
+    report.faults.update(fault.kind.value for fault in chosen.faults)
     _fill_report(report, recorder, history, began)
     world.close()
 

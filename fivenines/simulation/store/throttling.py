@@ -15,7 +15,7 @@ from cluster.faults.fault import Fault, FaultKind
 from cluster.routing.router import RouterBack
 from fivenines.simulation.store.world import World
 
-UNITS = 2
+UNITS_PER_SECOND = 2
 CHECKED_SECONDS = 12.0
 """The length of the final part of the run, in which the limit is checked.
 
@@ -28,7 +28,7 @@ LIMITED = Table(
     range_key=None,
     partitions=(),
     created_at=0.0,
-    options=TableOptions(on_demand_limits=(UNITS, UNITS)),
+    options=TableOptions(on_demand_limits=(UNITS_PER_SECOND, UNITS_PER_SECOND)),
 )
 _KEY = ItemKey(b"k")
 _PUT = WriteRequest(operation="PutItem", parameters={"Item": {"pk": {"S": "k"}}})
@@ -40,25 +40,27 @@ class ThrottlingWorkload:
     def __init__(self, world: World) -> None:
         self._world, self._rng = world, world.rng_for("throttling")
         self._now = asyncio.get_running_loop().time
-        self._reads: list[float] = []
+        self._read_times: list[float] = []
         self._until = 0.0
 
     async def run(self, until: float) -> None:
         """Read at four times the limit and write at half of it, through any router."""
         self._until = until
         await asyncio.gather(
-            self._run_customer(4 * UNITS, writes=False), self._run_customer(UNITS / 2, writes=True), self._outage()
+            self._run_customer(4 * UNITS_PER_SECOND, writes=False),
+            self._run_customer(UNITS_PER_SECOND / 2, writes=True),
+            self._run_admission_outage(),
         )
 
     async def check(self) -> None:
         """Check that the reader got no more than its rate and its burst."""
-        admitted = sum(at > self._until - CHECKED_SECONDS for at in self._reads)
-        limit = UNITS * (CHECKED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
+        admitted = sum(at > self._until - CHECKED_SECONDS for at in self._read_times)
+        limit = UNITS_PER_SECOND * (CHECKED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
         if admitted > limit:
-            problem = f"{admitted} reads in {CHECKED_SECONDS:g} s at a limit of {UNITS} a second"
+            problem = f"{admitted} reads in {CHECKED_SECONDS:g} s at a limit of {UNITS_PER_SECOND} a second"
             self._world.verdict.record_violation("limit_holds", self._now(), problem)
 
-    async def _outage(self) -> None:
+    async def _run_admission_outage(self) -> None:
         await asyncio.sleep(self._rng.uniform(0.0, 25.0))
         self._world.faults.add("admission", Fault(kind=FaultKind.ADMISSION_DOWN))
         await asyncio.sleep(self._rng.uniform(1.0, 20.0))
@@ -81,4 +83,4 @@ class ThrottlingWorkload:
     async def _read(self, router: RouterBack) -> None:
         if (table := await router.table(LIMITED.name)) is not None:
             await router.read(table, _KEY, strong=True)
-            self._reads.append(self._now())
+            self._read_times.append(self._now())

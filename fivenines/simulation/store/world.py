@@ -104,33 +104,35 @@ class World:
         size: RegionOptions,
         recorder: RunRecorder,
         config: ClusterConfig | None = None,
-        between: SimulatedNetwork | None = None,
+        inter_region_network: SimulatedNetwork | None = None,
     ) -> None:
-        self.size = size
+        self.options = size
         self.archive = MemoryStore() if size.archived else None
-        self._seed, self._stage, self.trace, self.verdict = seed, recorder, recorder.trace, recorder.verdict
+        self._seed, self._recorder, self.trace, self.verdict = seed, recorder, recorder.trace, recorder.verdict
         self._loop = asyncio.get_running_loop()
         self.config = config or build_config(size)
         self.topology = build(self.config, single=False)
         self.zone_of = {node.name: node.zone for node in self.topology.nodes}
-        self.watch = ReplicaCheckers(self.verdict, self._loop.time, self.zone_of)
+        self.checkers = ReplicaCheckers(self.verdict, self._loop.time, self.zone_of)
         zone_of_component = {component: zone.name for zone in self.topology.zones for component in zone.components}
         self.faults = FaultSet(zone_of_component, clock=self.wall_clock, chance=self.rng_for("chance").random)
         self.network = SimulatedNetwork(self.config.zones, self.rng_for("network"), self.trace)
-        self.between = between or network_between(self.config, self.rng_for("regions"), self.trace)
+        self.inter_region_network = inter_region_network or network_between(
+            self.config, self.rng_for("regions"), self.trace
+        )
         clock_rng = self.rng_for("clocks")
         self.clocks = {name: self._new_clock(clock_rng) for name in self.zone_of}
         self.disks = {name: SimulatedDisk(name, self.faults, self.rng_for(f"disk {name}")) for name in self.zone_of}
         self.zones: dict[str, SimulatedZone] = {}
-        self.reads = dict.fromkeys(self.config.zones, NEWEST)
+        self.readable_formats = dict.fromkeys(self.config.zones, NEWEST)
         """For each zone, the newest data format number that its installed software version can read."""
-        self.marks = dict.fromkeys(self.config.zones, OLDEST)
+        self.written_formats = dict.fromkeys(self.config.zones, OLDEST)
         """For each zone, the data format number in which it writes. A real zone records this number on disk."""
         self._nonces = self.rng_for("nonces")
-        self._down: dict[str, int] = {}
+        self._down_counts: dict[str, int] = {}
         """For each zone or storage node, the number of active faults that keep it down."""
-        self._stopping: dict[str, asyncio.Task[None]] = {}
-        self._changing = {name: asyncio.Lock() for name in self.config.zones}
+        self._graceful_stops: dict[str, asyncio.Task[None]] = {}
+        self._zone_locks = {name: asyncio.Lock() for name in self.config.zones}
         """One lock per zone, held while anything in it starts or stops, so that two nodes never open the same disk."""
 
     def rng_for(self, purpose: str) -> random.Random:
@@ -165,7 +167,7 @@ class World:
         """Cut the power of these zones at the same instant. Each stays off until :meth:`zone_on` is called for it."""
         ending = []
         for name in names:
-            self._down[name] = self._down.get(name, 0) + 1
+            self._down_counts[name] = self._down_counts.get(name, 0) + 1
             if (zone := self.zones.pop(name, None)) is not None:
                 for node in zone.zone.nodes:
                     self._lose_power(node.name)
@@ -173,7 +175,7 @@ class World:
         await asyncio.gather(*ending)
 
     async def _end_zone(self, zone: SimulatedZone) -> None:
-        async with self._changing[zone.zone.name]:
+        async with self._zone_locks[zone.zone.name]:
             await zone.end(crash=True)
 
     async def restart(self, name: str) -> None:
@@ -182,19 +184,19 @@ class World:
         await zone.components.close()
         await self.zones.pop(name).end(crash=False)
         for node in zone.zone.nodes:
-            self.watch.closed(node.name)
+            self.checkers.closed(node.name)
         await self._start_zone(name)
 
     async def zone_on(self, name: str) -> None:
         """Undo one :meth:`zones_off` for this zone, and start the zone if no other fault keeps it down."""
-        self._down[name] -= 1
-        if not self._down[name]:
+        self._down_counts[name] -= 1
+        if not self._down_counts[name]:
             await self._start_zone(name)
 
     async def _start_zone(self, name: str) -> None:
         """Start a zone, unless it is running or a fault keeps it down. Its storage nodes recover from their disks."""
-        async with self._changing[name]:
-            if self._down.get(name) or name in self.zones:
+        async with self._zone_locks[name]:
+            if self._down_counts.get(name) or name in self.zones:
                 return
             zone = self.zones[name] = SimulatedZone(process.build(self.config, name, self.ports()))
             await zone.start(self._component_failed)
@@ -209,7 +211,7 @@ class World:
         return process.Ports(
             topology=lambda _config: self.topology,
             carrier=lambda _config, _topology, zone: self.network.carrier(zone),
-            gateway_carrier=lambda _config, _topology, name: self.between.carrier(name),
+            gateway_carrier=lambda _config, _topology, name: self.inter_region_network.carrier(name),
             formats=self._formats,
             disk=lambda _config, node, _faults: self.disks[node],
             worker=lambda name: SimulatedWorker(self.disks[name]) if name in self.disks else InlineWorker(),
@@ -220,16 +222,16 @@ class World:
             clock=self.clocks.__getitem__,
             wall_clock=self.wall_clock,
             nonce=lambda: f"{self._nonces.getrandbits(32):08x}",
-            watch=self.watch,
+            watch=self.checkers,
         )
 
     def _formats(self, config: ClusterConfig, zone: str) -> Formats:
         """Build the object with which a zone agrees on a data format with the other zones."""
         return Formats(
             (other for other in config.zones if other != zone),
-            reads=self.reads[zone],
-            writes=self.marks[zone],
-            mark=lambda number: self.marks.update({zone: number}),
+            reads=self.readable_formats[zone],
+            writes=self.written_formats[zone],
+            mark=lambda number: self.written_formats.update({zone: number}),
         )
 
     def _component_failed(self, error: BaseException) -> None:
@@ -257,16 +259,16 @@ class World:
 
     async def take_down(self, name: str, *, crash: bool) -> None:
         """Stop a storage node, or cut its power if ``crash`` is set. It stays down until :meth:`bring_up`."""
-        self._down[name] = self._down.get(name, 0) + 1
+        self._down_counts[name] = self._down_counts.get(name, 0) + 1
         zone = self.zones.get(self.zone_of[name])
         if zone is not None and not zone.components.up(name):
             await zone.components.stop(name, crash=True)  # its disk may have failed to open; cancel further attempts
         elif zone is not None:
             if crash:
                 self._lose_power(name)
-            async with self._changing[zone.zone.name]:
+            async with self._zone_locks[zone.zone.name]:
                 await self._stop(zone, name, crash=crash)
-            self.watch.closed(name)
+            self.checkers.closed(name)
 
     async def _stop(self, zone: SimulatedZone, name: str, *, crash: bool) -> None:
         """Stop a node. A graceful stop takes time, and turns into a crash if the power fails meanwhile."""
@@ -274,9 +276,9 @@ class World:
         if crash or node is None:
             await zone.components.stop(name, crash=crash)
             return
-        stopping = self._stopping[name] = self._loop.create_task(zone.components.stop(name, crash=False))
+        stopping = self._graceful_stops[name] = self._loop.create_task(zone.components.stop(name, crash=False))
         await asyncio.wait([stopping])
-        del self._stopping[name]
+        del self._graceful_stops[name]
         if stopping.cancelled():
             await zone.components.stop(name, crash=True)
             if self.disks[name].in_use:
@@ -286,27 +288,27 @@ class World:
 
     async def bring_up(self, name: str) -> None:
         """Undo one :meth:`take_down`, and start the node if no other fault keeps it down and its zone is running."""
-        self._down[name] -= 1
-        async with self._changing[self.zone_of[name]]:
+        self._down_counts[name] -= 1
+        async with self._zone_locks[self.zone_of[name]]:
             if (zone := self.zones.get(self.zone_of[name])) is not None:
                 await self._start_node(zone, name)
 
     async def _start_node(self, zone: SimulatedZone, name: str) -> None:
-        if not self._down.get(name) and self.zones.get(zone.zone.name) is zone:
+        if not self._down_counts.get(name) and self.zones.get(zone.zone.name) is zone:
             await zone.components.start(name)
 
     def _lose_power(self, name: str) -> None:
         """Cut the power of a node's disk, notify the checkers, and abort any graceful stop of the node."""
-        self.watch.closed(name)
+        self.checkers.closed(name)
         disk = self.disks[name]
         in_use = disk.in_use
         disk.power_off()
-        if (stopping := self._stopping.get(name)) is not None:
+        if (stopping := self._graceful_stops.get(name)) is not None:
             stopping.cancel()
         if not in_use:
             disk.close()
 
     def expect_disk_damage(self, name: str) -> None:
         """Tell the checkers that the node's disk is about to lose durable data on purpose."""
-        self.watch.durability.exempt(name, forget=self.node(name) is None)
-        self._stage.expects_errors = True
+        self.checkers.durability.exempt(name, forget=self.node(name) is None)
+        self._recorder.expects_errors = True

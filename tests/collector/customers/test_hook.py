@@ -12,7 +12,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from collector.config import CollectorConfig
 from collector.customers.botocore_hook import request_table, watch
-from collector.customers.recorder import CELLS_MAX, CountKey, Recorder
+from collector.customers.recorder import BUFFER_ENTRIES_MAX, CountKey, Recorder
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import PLAN, ledger_of, run_program
@@ -85,7 +85,7 @@ def test_a_program_without_a_collector_notices_nothing() -> None:
 def test_what_waits_is_bounded_and_what_is_beyond_is_told() -> None:
     """More seconds than can wait are lost, counted, and told as unobserved with the next batch."""
     recorder = Recorder("hoarder", "http://127.0.0.1:1", seconds=3600)
-    for second in range(CELLS_MAX + 7):
+    for second in range(BUFFER_ENTRIES_MAX + 7):
         recorder.count(ORDERS, 1_000_000 + second, Outcome.SUCCESS)
     body = recorder._encode_next_batch()
     assert body is not None
