@@ -5,11 +5,13 @@ from itertools import count
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import BaseModel, ConfigDict, Field, SkipValidation, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from canary.config.checks import Address, AnyCheck
 from canary.config.names import HostAndPort, HostName, NameServer, host_and_port
 from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolConfig
+from fivenines_core.model.inventory import Inventory
 
 OperationName = Literal["write", "strong_read", "eventual_read", "query", "transaction", "batch", "control"]
 FIRST_ADMIN_PORT = 8091
@@ -123,6 +125,8 @@ class CanaryConfig(Frozen):
     confirm_probes_per_minute: int = Field(
         60, ge=0, description="each host's budget for immediately confirming failures seen in other zones; 0: off"
     )
+    inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
+    """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
     close_probes_per_second: float = Field(
         4.0,
         ge=0,

@@ -8,7 +8,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import Field, SkipValidation, field_validator, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from cfa.config.burn_rates import Rule, parse
 from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, check_names
@@ -18,6 +19,7 @@ from cfa.config.openslo import parse_objectives
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
 from fivenines_core.io.text_file import read_text_file
+from fivenines_core.model.inventory import Inventory
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -167,6 +169,8 @@ class CfaConfig(Frozen):
     services: dict[str, float] = Field(
         {}, description="service → its probe interval in seconds; fivenines fills this in from services"
     )
+    inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
+    """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
     removed: dict[str, float] = Field(
         {}, description="service=NAME or endpoint=NAME → when it left the configuration; fivenines fills this in"
     )

@@ -162,6 +162,21 @@ class TimelineEntry:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class AffectedService:
+    """One service's part in an incident about checks. Silences and routes apply to each part separately.
+
+    ``scope`` is the scope that the incident would have with this service alone, and ``summary`` says how it fails.
+    ``state`` is ``pending`` while the service has not been down for its own ``page_after``.
+    """
+
+    service: str
+    state: Literal["pending", "failing", "recovered"]
+    scope: dict[str, str]
+    checks: tuple[str, ...] = ()
+    summary: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Incident:
     """One problem with one scope, from its opening to its close.
 
@@ -211,6 +226,11 @@ class Incident:
     recovery: RecoveryEvidence | None = None
     earlier: tuple[Episode, ...] = ()
     timeline: tuple[TimelineEntry, ...] = ()
+    title: str = ""
+    services: tuple[str, ...] = ()
+    checks: tuple[str, ...] = ()
+    next_steps: tuple[str, ...] = ()
+    affected: tuple[AffectedService, ...] = ()
 
     @property
     def is_about_services(self) -> bool:

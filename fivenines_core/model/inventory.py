@@ -1,0 +1,67 @@
+"""The inventory: every monitored service with its checks, objective and alert settings (pure).
+
+It is built once from the configuration and handed to the canaries and the alarm engine, so that neither has to guess
+from traffic what is monitored, or how often.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+BUDGET_SECONDS = 30 * 86_400.0
+DEFAULT_REMIND_SECONDS = 3_600.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MonitoredCheck:
+    """One check of a service. ``id`` is its unique name.
+
+    Each canary host probes each of its ``address_count`` configured addresses once per ``interval_seconds``. A check
+    without configured addresses counts as one, however many its host name resolves to.
+    """
+
+    id: str
+    interval_seconds: float
+    timeout_seconds: float
+    address_count: int = 1
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MonitoredService:
+    """A service: what a user names, promises an ``objective`` for, and is paged about.
+
+    ``page_after_seconds`` is None if it follows from the objective (:mod:`fivenines_core.model.page_after`). ``quorum``
+    is the number of locations that must see a failure, or None for most of them. ``remind_seconds`` is 0 if pages are
+    never repeated. ``needs`` names the services that it depends on directly. ``probes_per_second`` is the rate of its
+    planned probes from all locations together.
+    """
+
+    name: str
+    objective: float
+    checks: Mapping[str, MonitoredCheck] = field(default_factory=dict)
+    page_after_seconds: float | None = None
+    quorum: int | None = None
+    remind_seconds: float = DEFAULT_REMIND_SECONDS
+    needs: tuple[str, ...] = ()
+    probes_per_second: float = 0.0
+
+    @property
+    def budget_failures(self) -> float:
+        """The error budget: the failed probes that the objective allows in 30 days; 0 if no probes are planned."""
+        return (1.0 - self.objective) * self.probes_per_second * BUDGET_SECONDS
+
+
+@dataclass(frozen=True, slots=True)
+class Inventory:
+    """All monitored services, by name."""
+
+    services: Mapping[str, MonitoredService] = field(default_factory=dict)
+
+    def needed_by(self, name: str) -> set[str]:
+        """Return the services that ``name`` depends on, directly or through others."""
+        needed, unvisited = set[str](), [name]
+        while unvisited:
+            service = self.services.get(unvisited.pop())
+            new = set(service.needs if service else ()) - needed
+            needed |= new
+            unvisited += new
+        return needed - {name}
