@@ -1,0 +1,320 @@
+"""Decide when one canary host sends extra requests for one check, in addition to its planned probes (pure).
+
+A check may run only once an hour, and one failure proves nothing. So each address that fails is retried:
+
+1. a quarter of a second after the first failure ended, to confirm it;
+2. just after each moment at which the service may page;
+3. in between and afterwards with a back-off of at most 30 s, to see the recovery;
+4. after a good result, a second after the last failure and again 8 s later, to confirm the recovery.
+
+All extra requests of a check share one rate limit. A less important request must leave a *reserve* of that limit
+unspent, so that the retries which decide a page are never held back. Checks share nothing with each other.
+
+To drive a :class:`RetryPolicy`, pass it every result with ``record_result``, and call ``due`` at the time that
+``next_due`` returns. All times are seconds on one monotonic clock.
+"""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+from enum import Enum
+from typing import NamedTuple
+
+CONFIRM_DELAY_SECONDS = 0.25
+PAGE_MARGIN_SECONDS = 0.02
+"""A retry starts this long after a wait ends, so that rounding cannot place it before."""
+RETURNING_OUTAGE_SECONDS = 120.0
+"""An outage that returns soon after it was resolved pages again after this time."""
+MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 3.0, 30.0
+RESOLUTION_SECONDS = 1.0
+"""Successes are reported by the second, so only one that starts this long after a failure is known to follow it."""
+RECOVERY_SECONDS = 8.0
+SINGLE_FAILURE_RETRIES = 3
+WRITING_RETRIES = 2
+
+MINUTE_SECONDS = 60.0
+RATE_FACTOR = 10
+MIN_PER_MINUTE = 10
+MAX_PER_SECOND = 4
+
+NO_RESERVE, PAGE_RESERVE, BACKOFF_RESERVE, RELATED_RESERVE = 0, 3, 5, 6
+"""The requests per minute to leave unspent: three confirm a failure and page, and two more confirm the recovery."""
+RELATED_GAP_SECONDS = 10.0
+REQUEST_EXPIRY_SECONDS = 10.0
+MAX_RESOLVED_ADDRESSES = 16
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RetrySettings:
+    """The facts about a check that its retries depend on.
+
+    Each of ``address_count`` addresses has a planned probe every ``interval_seconds``. ``waits`` are the values of
+    ``page_after`` that may be in force. ``retries`` limits the extra requests per planned probe; None means two for a
+    check that ``may_write``, and otherwise only the rate limit. Unless ``is_enabled``, failures are not retried.
+    """
+
+    interval_seconds: float
+    waits: tuple[float, ...]
+    address_count: int = 1
+    may_write: bool = False
+    retries: int | None = None
+    is_enabled: bool = True
+
+    @property
+    def max_per_minute(self) -> int:
+        """The limit of all requests in any minute, planned or not."""
+        return max(MIN_PER_MINUTE, int(RATE_FACTOR * MINUTE_SECONDS * self.address_count / self.interval_seconds))
+
+    def planned_within(self, seconds: float) -> int:
+        """Return the largest number of planned probes that start within a span of this length."""
+        return math.ceil(seconds * self.address_count / self.interval_seconds)
+
+
+class Trigger(Enum):
+    """The reason for an extra request, other than the check's own failure."""
+
+    NEW_CHECK = "new_check"
+    OTHER_LOCATION = "other_location"
+    RELATED_CHECK = "related_check"
+
+
+class _Candidate(NamedTuple):
+    """An extra request that is wanted from ``at`` until ``expires``. ``trigger`` is None for a retry."""
+
+    at: float
+    reserve: int
+    address: str | None
+    trigger: Trigger | None = None
+    expires: float = math.inf
+
+
+class _RateLimit:
+    """Limits extra requests per second and per minute, leaving room for the planned probes."""
+
+    def __init__(self, settings: RetrySettings) -> None:
+        self.per_minute = settings.max_per_minute - settings.planned_within(MINUTE_SECONDS)
+        self._per_second = MAX_PER_SECOND - settings.planned_within(1.0)
+        self._starts: list[float] = []
+
+    def free_at(self, reserve: int) -> float:
+        """Return the earliest time at which a request leaves ``reserve`` of the minute's limit unspent."""
+        return max(self._free_at(self._per_second, 1.0), self._free_at(self.per_minute - reserve, MINUTE_SECONDS))
+
+    def _free_at(self, limit: int, seconds: float) -> float:
+        if limit <= 0:
+            return math.inf
+        return self._starts[-limit] + seconds + PAGE_MARGIN_SECONDS if len(self._starts) >= limit else -math.inf
+
+    def spend(self, at: float) -> None:
+        self._starts = [*(start for start in self._starts if at - start <= MINUTE_SECONDS + 1.0), at]
+
+
+@dataclass(slots=True)
+class _Outage:
+    """A run of failures at one address, and the recovery from it. Times are probes' starts, except ``retry_from``."""
+
+    began_at: float
+    retry_from: float
+    failed_at: float
+    probed_at: float
+    succeeded_at: float = -math.inf
+    recovered_at: float | None = None
+    repeat_at: float | None = None
+    """When to repeat a retry that gave no result."""
+    is_confirmed: bool = False
+    extra_count: int = 0
+
+    @property
+    def is_down(self) -> bool:
+        return self.succeeded_at <= self.failed_at
+
+    @property
+    def is_over(self) -> bool:
+        return self.recovered_at is not None and self.succeeded_at >= self.recovered_at + RECOVERY_SECONDS
+
+    def record(self, started: float, *, is_bad: bool) -> None:
+        """Record a result. Probes overlap, so results may arrive in any order."""
+        self.probed_at = max(self.probed_at, started)
+        if is_bad:
+            self.failed_at, self.is_confirmed = max(self.failed_at, started), True
+        else:
+            self.succeeded_at = max(self.succeeded_at, started)
+        earliest = self.failed_at + RESOLUTION_SECONDS
+        good_starts = (self.recovered_at, None if is_bad else started, self.succeeded_at)
+        self.recovered_at = min((at for at in good_starts if at is not None and at >= earliest), default=None)
+
+
+class RetryPolicy:
+    """The extra requests of one check on one host. An address of None stands for whichever is next in rotation."""
+
+    def __init__(self, settings: RetrySettings) -> None:
+        self._settings = settings
+        self._limit = _RateLimit(settings)
+        default_retries = WRITING_RETRIES if settings.may_write else math.inf
+        self._retries = default_retries if settings.retries is None else settings.retries
+        self._retries_left = self._retries
+        self._outages: dict[str | None, _Outage] = {}
+        self._requests: dict[str | None, _Candidate] = {}
+        self._paused_until = self._related_at = -math.inf
+        self._planned_address: str | None = None
+        self._is_rotating = False
+        """True if the host name resolves to several addresses, which then share the planned probes."""
+
+    def record_result(
+        self,
+        address: str | None,
+        *,
+        is_bad: bool,
+        started: float,
+        ended: float,
+        is_planned: bool,
+        aimed_at: str | None = None,
+    ) -> bool:
+        """Record the result of any probe, and return True if it is a first failure.
+
+        ``aimed_at`` is the address that ``due`` named, which the host name may no longer resolve to.
+        """
+        if is_planned:
+            self._record_planned(address)
+        address = self._match_outage(address, aimed_at)
+        outage = self._outages.get(address)
+        if is_bad and (outage is None or (not outage.is_down and started > outage.succeeded_at)):
+            self._begin_outage(address, started, ended)
+            return outage is None and self._settings.is_enabled
+        if outage is not None:
+            outage.record(started, is_bad=is_bad)
+            if outage.is_over:
+                del self._outages[address]
+        return False
+
+    def record_no_result(self, aimed_at: str | None, at: float) -> None:
+        """Record that an extra request gave no result, through the canary's own fault."""
+        if outage := self._outages.get(aimed_at):
+            outage.repeat_at = at + RESOLUTION_SECONDS
+
+    def pause(self, until: float) -> None:
+        """Send no extra request before ``until``, because the service asked for that."""
+        self._paused_until = max(self._paused_until, until)
+
+    def request(self, trigger: Trigger, address: str | None, at: float) -> None:
+        """Ask for one extra request at ``at``. Only that for a new check waits long for the rate limit."""
+        if trigger is Trigger.NEW_CHECK:
+            self._requests[address] = _Candidate(at, PAGE_RESERVE, address, trigger)
+            return
+        if any(outage.is_down and address in (None, known) for known, outage in self._outages.items()):
+            return
+        reserve = PAGE_RESERVE
+        if trigger is Trigger.RELATED_CHECK:
+            if self._settings.may_write or at - self._related_at < RELATED_GAP_SECONDS:
+                return
+            self._related_at, reserve = at, RELATED_RESERVE
+        self._requests = {known: waiting for known, waiting in self._requests.items() if waiting.expires >= at}
+        candidate = _Candidate(at, reserve, address, trigger, at + REQUEST_EXPIRY_SECONDS)
+        if self._allowed_at(candidate) < math.inf:
+            self._requests[address] = candidate
+
+    def next_due(self) -> float:
+        """Return the time of the next extra request, which may have passed; infinite if none is wanted."""
+        return min(map(self._allowed_at, self._candidates()), default=math.inf)
+
+    def due(self, at: float) -> tuple[str | None, ...]:
+        """Return the addresses to probe now, and count those requests as sent."""
+        self._requests = {known: waiting for known, waiting in self._requests.items() if waiting.expires >= at}
+        addresses: list[str | None] = []
+        while ready := [candidate for candidate in self._candidates() if self._allowed_at(candidate) <= at]:
+            chosen = min(ready, key=lambda candidate: (candidate.reserve, candidate.at))
+            self._record_start(chosen, at)
+            addresses.append(chosen.address)
+        return tuple(addresses)
+
+    def _record_planned(self, address: str | None) -> None:
+        self._retries_left = self._retries
+        if address is not None and self._settings.address_count == 1:
+            self._is_rotating = self._planned_address not in (None, address)
+            self._planned_address = address
+
+    def _match_outage(self, address: str | None, aimed_at: str | None) -> str | None:
+        """Return the address under which a result counts, following a host name that moves or does not resolve."""
+        if address is None:
+            return aimed_at if aimed_at in self._outages else next(iter(self._outages), None)
+        for previous in (aimed_at, None):
+            if previous != address and previous in self._outages:
+                self._outages.setdefault(address, self._outages.pop(previous))
+        return address
+
+    def _begin_outage(self, address: str | None, started: float, ended: float) -> None:
+        if not self._settings.is_enabled:
+            return
+        self._outages.pop(address, None)
+        self._requests.pop(address, None)
+        if len(self._outages) >= max(MAX_RESOLVED_ADDRESSES, self._settings.address_count):
+            del self._outages[min(self._outages, key=lambda known: self._outages[known].failed_at)]
+        self._outages[address] = _Outage(started, ended + CONFIRM_DELAY_SECONDS, started, started)
+
+    def _record_start(self, candidate: _Candidate, at: float) -> None:
+        self._limit.spend(at)
+        self._requests.pop(candidate.address, None)
+        if candidate.trigger is not Trigger.NEW_CHECK:
+            self._retries_left -= 1
+        if outage := self._outages.get(candidate.address):
+            outage.probed_at, outage.repeat_at = max(outage.probed_at, at), None
+            outage.extra_count += 1
+
+    def _allowed_at(self, candidate: _Candidate) -> float:
+        """Return the earliest time at which all limits allow the request; infinite if they do not before it expires."""
+        if self._retries_left <= 0 and candidate.trigger is not Trigger.NEW_CHECK:
+            return math.inf
+        at = max(candidate.at, self._paused_until, self._limit.free_at(candidate.reserve))
+        return at if at <= candidate.expires else math.inf
+
+    def _candidates(self) -> Iterator[_Candidate]:
+        yield from self._requests.values()
+        # One address is enough to page, so the one that failed first may spend the reserve until it has done so.
+        down = [outage for outage in self._outages.values() if outage.is_down]
+        leader = next((outage for outage in down if self._next_page_moment(outage, self._settings.waits)), None)
+        for address, outage in self._outages.items():
+            if not outage.is_confirmed and outage.extra_count >= SINGLE_FAILURE_RETRIES:
+                continue
+            min_reserve = NO_RESERVE if leader is None or outage is leader else PAGE_RESERVE
+            for at, reserve in self._while_down(outage) if outage.is_down else self._while_recovering(outage):
+                yield _Candidate(max(at, outage.retry_from), max(reserve, min_reserve), address)
+            if outage.repeat_at is not None:
+                yield _Candidate(outage.repeat_at, PAGE_RESERVE, address)
+
+    def _while_down(self, outage: _Outage) -> Iterator[tuple[float, int]]:
+        """Yield the time and the reserve of each retry that a failing address is waiting for."""
+        if not outage.is_confirmed and outage.probed_at <= outage.began_at:
+            yield outage.retry_from, NO_RESERVE
+        waits = (*self._settings.waits, RETURNING_OUTAGE_SECONDS)
+        if self._retries_left == 1 and self._settings.interval_seconds > MINUTE_SECONDS:
+            # Spent on a shorter wait, the last retry could leave the page to a planned probe that is far away.
+            waits = (max(self._settings.waits), RETURNING_OUTAGE_SECONDS)
+        if (moment := self._next_page_moment(outage, waits)) is not None:
+            yield moment, NO_RESERVE
+        if self._retries_left <= WRITING_RETRIES:
+            return
+        if not self._is_planned_every(MAX_BACKOFF_SECONDS):
+            yield outage.probed_at + MAX_BACKOFF_SECONDS, NO_RESERVE
+        # The gaps double for a rare check, and grow more slowly where the rate limit has room.
+        growth = min(1.0, max(0.25, MIN_PER_MINUTE / self._limit.per_minute))
+        gap = max(MIN_BACKOFF_SECONDS, (outage.probed_at - outage.began_at) * growth)
+        if outage.is_confirmed and gap < MAX_BACKOFF_SECONDS and not self._is_planned_every(gap):
+            yield outage.probed_at + gap, BACKOFF_RESERVE
+
+    def _while_recovering(self, outage: _Outage) -> Iterator[tuple[float, int]]:
+        """Yield the time and the reserve of the retry that confirms a recovery, unless it is already under way."""
+        if outage.recovered_at is None:
+            at = outage.failed_at + RESOLUTION_SECONDS
+        else:
+            at = outage.recovered_at + RECOVERY_SECONDS
+        if outage.probed_at < at and not self._is_planned_every(RESOLUTION_SECONDS):
+            yield at + PAGE_MARGIN_SECONDS, PAGE_RESERVE
+
+    @staticmethod
+    def _next_page_moment(outage: _Outage, waits: tuple[float, ...]) -> float | None:
+        """Return the first moment at which a wait has ended and since which no probe has started."""
+        moments = (outage.began_at + wait + PAGE_MARGIN_SECONDS for wait in waits)
+        return min((moment for moment in moments if moment > outage.probed_at), default=None)
+
+    def _is_planned_every(self, seconds: float) -> bool:
+        return not self._is_rotating and self._settings.interval_seconds <= seconds
