@@ -5,6 +5,15 @@
 # Where `fivenines up` keeps data, logs, certificates and secrets.
 state_dir: .fivenines
 
+# Settings for all services (docs/guide/services.md). A service may set each of them for itself.
+defaults:
+  objective: null                   # e.g. 99.9 %; null: cfa.objectives.default
+  every: null                       # interval between probes of a check; null: canary.cadence_seconds
+  within: null                      # timeout of a check; null: canary.deadline_seconds
+  ca_file: null                     # verifies https:// and tls:// checks; null: the system's CAs
+  page_after: null                  # how long checks must fail before they page; null: follows from the objective
+  quorum: null                      # how many locations must see a check fail; null: most of them
+  remind: null                      # time between repeats of an unacknowledged page, or off; null: 1h
 # The services to monitor: name → URLs, or checks with an objective (docs/guide/services.md).
 services: {}
 # Where to send pages and tickets, e.g. {mail: ops@example.org}. Shorthand for cfa.destinations.
@@ -372,6 +381,10 @@ cfa:
   seldom_asked_seconds: {}
   # Number of (zone, endpoint, operation, connection) cells that must have reported before /ready succeeds; 0: any.
   matrix_cells: 0
+  # When services page. The top-level defaults and services fill this in; set it here for a service of canary.checks.
+  alerts:
+    default: {page_after_seconds: null, quorum: null, remind_seconds: null}
+    services: {}                    # service → the same keys, and needs: [SERVICE, …]
   services: {}                      # probe interval of each service in seconds; fivenines fills this in
   removed: {}                       # services and checks removed from this file, whose incidents are closed; fivenines fills this in
 

@@ -5,7 +5,7 @@ from itertools import count
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, SkipValidation, model_validator
+from pydantic import BaseModel, ConfigDict, Field, SkipValidation, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from canary.config.checks import Address, AnyCheck
@@ -176,6 +176,13 @@ class CanaryConfig(Frozen):
         addresses = {other: (self.admin_host, self.admin_port(other)) for other in self.zones}
         addresses |= {other: host_and_port(peer, self.admin_port(other)) for other, peer in self.peers.items()}
         return {other: address for other, address in addresses.items() if address != own} | {zone: own}
+
+    @field_validator("inventory", mode="before")
+    @classmethod
+    def _refuse_written_inventory(cls, value: object) -> object:
+        if not isinstance(value, Inventory):
+            raise ValueError("fivenines derives this from services; remove it")  # noqa: TRY004 -- pydantic needs a ValueError
+        return value
 
     @model_validator(mode="after")
     def _check_peers(self) -> Self:

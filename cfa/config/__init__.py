@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import Field, SkipValidation, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
+from cfa.config.alerts import Alerts
 from cfa.config.burn_rates import Rule, parse
 from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, check_names
 from cfa.config.fire_drill import FireDrill
@@ -112,6 +113,7 @@ class CfaConfig(Frozen):
     )
     data_dir: Path = Path(".fivenines/cfa")
     objectives: Objectives = Objectives()
+    alerts: Alerts = Field(Alerts(), description="when services page; defaults and services fill this in")
     sla: Literal["dynamodb"] | None = Field(
         None,
         description="an SLA whose terms and service credits the report also applies; default: measured availability only",
@@ -178,6 +180,13 @@ class CfaConfig(Frozen):
         {},
         description="rarely probed operation → its interval; its cells do not count as missing between probes",
     )
+
+    @field_validator("inventory", mode="before")
+    @classmethod
+    def _refuse_written_inventory(cls, value: object) -> object:
+        if not isinstance(value, Inventory):
+            raise ValueError("fivenines derives this from services; remove it")  # noqa: TRY004 -- pydantic needs a ValueError
+        return value
 
     @model_validator(mode="after")
     def _check_destination_names(self) -> Self:

@@ -9,6 +9,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from cfa.config import CfaConfig
+from fivenines.config.inventory import with_alert_settings
 from fivenines_core.io.validation_errors import explain_errors
 from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import shape_of, values_of
@@ -24,9 +25,10 @@ def apply_policy(current: CfaConfig, text: str, file: str = "policy") -> CfaConf
     if changes.is_null or not changes.mapping():
         raise changes.error("the section cfa is empty", "say what is to be changed")
     try:
-        return CfaConfig.model_validate(_deep_merge(current.model_dump(), values_of(changes, shape)))
+        changed = CfaConfig.model_validate(_deep_merge(current.model_dump(), values_of(changes, shape)))
     except ValidationError as error:
         raise ValueError(explain_errors(error.errors(), changes, shape)) from None
+    return changed.model_copy(update={"inventory": with_alert_settings(current.inventory, changed)})
 
 
 def _deep_merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -6,8 +6,9 @@ names the file, the line, the key and the valid values. The section ``cfa`` conf
 """
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
@@ -16,6 +17,7 @@ from cfa.config import CfaConfig
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from dashboards.config import ConsoleConfig, GrafanaConfig
+from fivenines.config.inventory import alert_problems, build_inventory
 from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
@@ -59,6 +61,12 @@ class Config(Watched):
     grafana: GrafanaConfig = GrafanaConfig()
     traffic: TrafficConfig = TrafficConfig()
 
+    def with_inventory(self) -> Self:
+        """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
+        update = {"inventory": build_inventory(self.canary, self.collector, self.cfa)}
+        sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
+        return self.model_copy(update=sections)
+
 
 class ConfigError(Exception):
     """An invalid configuration. The message has one line per problem: ``file:line: key: how to fix it``."""
@@ -88,11 +96,29 @@ def parse(text: str, name: str) -> Config:
     shape = shape_of(Config)
     try:
         tree = parse_document(text, name)
-        return Config.model_validate_json(json.dumps(expand_shorthand(values_of(tree, shape)), default=str))
+        config = Config.model_validate_json(json.dumps(expand_shorthand(values_of(tree, shape)), default=str))
     except FileError as error:
         raise ConfigError(str(error)) from error
     except ValidationError as error:
         raise ConfigError(explain_errors(error.errors(), tree, shape)) from None  # pydantic's message shows every value
+    config = config.with_inventory()
+    if errors := list(_alert_errors(config)):
+        raise ConfigError(explain_errors(errors, tree, shape))
+    return config
+
+
+def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
+    """Yield the problems of the alert settings in the form of pydantic's errors, located where the user wrote them."""
+    for service, key, message in alert_problems(
+        config.cfa.alerts, config.cfa.inventory.services, len(config.canary.zones)
+    ):
+        shorthand = config.defaults if service is None else config.services.get(service)
+        location: tuple[str, ...]
+        if getattr(shorthand, key, None):
+            location = ("defaults",) if service is None else ("services", service)
+        else:
+            location = ("cfa", "alerts", "default") if service is None else ("cfa", "alerts", "services", service)
+        yield {"type": "value_error", "loc": (*location, key), "msg": message, "ctx": {"error": message}, "input": key}
 
 
 def json_schema() -> dict[str, Any]:

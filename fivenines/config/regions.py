@@ -80,7 +80,7 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
         changes["cfa.report.to"] = tuple(_in_region_subfolder(receiver, name) for receiver in config.cfa.report.to)
     for key, value in changes.items():
         config = _set(config, key, value)
-    return config
+    return config.with_inventory()
 
 
 def _canary_ports(config: Config) -> dict[str, int]:

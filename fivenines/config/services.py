@@ -12,19 +12,20 @@ from collections.abc import Iterable, Mapping
 from typing import Annotated, Any, Self
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config import RegionName
-from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck
+from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck, TlsCheck
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Counters, counter_settings
+from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.notify import Notices
-from fivenines.config.ratios import parse_objective
 from fivenines.config.short_checks import UNNAMED, Asked, expand_check
 from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _NAME_LENGTH = 60
+_CHECK_SETTINGS = ("every", "within", "ca_file", "page_after", "quorum")
 GLOBAL_OBJECTIVE = 0.99999
 """The availability that the DynamoDB SLA promises for global tables."""
 
@@ -39,6 +40,10 @@ def _expand_service(value: Any) -> Any:
     if not value:
         raise ValueError("a service is a URL, or has checks: {objective: 99.9 %, checks: [URL, …]}, or {dynamodb: URL}")
     return value if isinstance(value, dict) else {"checks": value}
+
+
+def _as_list(value: Any) -> Any:
+    return [value] if isinstance(value, str) else value
 
 
 def _require_mapping(value: Any) -> Any:
@@ -67,19 +72,23 @@ _Checks = Annotated[
 ]
 
 
-class Service(BaseModel):
+class Service(Defaults):
     """A service that users depend on. It has one availability objective, and pages refer to it by name."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
-
-    objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)] | None = Field(
+    objective: Objective | None = Field(
         None,
-        description="the availability target, such as 99.9 % or 0.999; default: cfa.objectives.default, or 99.999 % with replicas",
+        description="the availability target, such as 99.9 % or 0.999; default: defaults.objective, else 99.99 %, or 99.999 % with replicas",
     )
     slow: Slow | None = Field(
         None, description="a latency limit such as 500 ms; by default at most 1 % of responses may take longer"
     )
     zones: _Zones = Field({}, description="the service's addresses, as a list or by zone")
+    url: Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str)] | None = Field(
+        None, description="the URL to check; short for a first entry of checks"
+    )
+    needs: Annotated[tuple[str, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str])] = Field(
+        (), description="the services that it depends on; if they fail together, one page names the cause"
+    )
     checks: _Checks = Field((), description="URLs or shorthand checks; see docs/guide/services.md")
     version_header: HeaderName | None = Field(
         None, description="the response header that holds the version; see docs/reference/gate.md"
@@ -109,11 +118,19 @@ class Service(BaseModel):
 
     @model_validator(mode="after")
     def _require_something_to_monitor(self) -> Self:
-        if not self.checks and not self.dynamodb and not self.counters:
+        if not self.all_checks and not self.dynamodb and not self.counters:
             raise ValueError("say what to ask: {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}")
         if self.replicas and not self.dynamodb:
             raise ValueError("replicas are the regions of a global table: add {dynamodb: URL}")
+        unused = [key for key in _CHECK_SETTINGS if getattr(self, key) is not None]
+        if unused and not self.all_checks:
+            raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
         return self
+
+    @property
+    def all_checks(self) -> tuple[AnyCheck, ...]:
+        """The check of ``url``, if any, followed by ``checks``."""
+        return (self.url, *self.checks) if self.url else self.checks
 
     def tables(self, name: str) -> tuple[str, ...]:
         """Return the table names under which the counts of this service, called ``name``, are stored."""
@@ -138,7 +155,7 @@ Services = Annotated[
 ]
 
 
-def expand_services(services: Mapping[str, Service], used_names: set[str]) -> dict[str, Any]:
+def expand_services(services: Mapping[str, Service], defaults: Defaults, used_names: set[str]) -> dict[str, Any]:
     """Return the settings derived from ``services``; generated check names avoid ``used_names``."""
     if not services:
         return {}
@@ -147,16 +164,16 @@ def expand_services(services: Mapping[str, Service], used_names: set[str]) -> di
         if definition.dynamodb:
             name = _unique_name(service, names)
             endpoints.append(_dynamodb_endpoint(definition, definition.dynamodb) | {"name": name, "service": service})
-        for check in definition.checks:
+        for check in definition.all_checks:
             name = _unique_name(_check_name(service, check), names)
             checks.append(
                 check.model_dump(mode="json")
                 | {"name": name, "service": service}
-                | _inherited_settings(check, definition)
+                | _inherited_settings(check, definition, defaults)
             )
     probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
     table_objectives = {
-        table: definition.objective or GLOBAL_OBJECTIVE
+        table: definition.objective or defaults.objective or GLOBAL_OBJECTIVE
         for service, definition in services.items()
         if definition.objective is not None or definition.replicas
         for table in definition.tables(service)
@@ -174,9 +191,14 @@ def expand_services(services: Mapping[str, Service], used_names: set[str]) -> di
     }
 
 
-def _inherited_settings(check: AnyCheck, service: Service) -> dict[str, Any]:
-    """Return the service's addresses and version header, for a check that supports them and sets none itself."""
-    inherited: dict[str, Any] = {}
+def _inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -> dict[str, Any]:
+    """Return the settings that a check takes from its service or from ``defaults``, unless it sets them itself."""
+    inherited: dict[str, Any] = {
+        "cadence_seconds": check.cadence_seconds or service.every or defaults.every,
+        "deadline_seconds": check.deadline_seconds or service.within or defaults.within,
+    }
+    if isinstance(check, HttpCheck | TlsCheck):
+        inherited["ca_file"] = check.ca_file or service.ca_file or defaults.ca_file
     if isinstance(check, AddressedCheck) and not check.addresses:
         inherited["addresses"] = service.addresses
     if isinstance(check, HttpCheck) and not check.version_header:
@@ -213,7 +235,7 @@ def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
             service,
             definition.counters,
             definition.zone_of,
-            (urlsplit(check.url).path or "/" for check in definition.checks if isinstance(check, HttpCheck)),
+            (urlsplit(check.url).path or "/" for check in definition.all_checks if isinstance(check, HttpCheck)),
         )
         for service, definition in services.items()
         if definition.counters

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
-from fivenines.config.durations import parse_duration
+from fivenines.config.durations import parse_seconds
 
 METHODS = ("get", "post", "put", "patch", "delete")
 WRITE_SUCCESS_STATUSES = (200, 201, 202, 204)
@@ -36,10 +36,10 @@ class Asked(BaseModel):
         description="the expected status, text in the body, or JSON paths with their values; for dns://, the records",
     )
     every: str | float | None = Field(
-        None, description="the interval between probes, such as 10s; default: canary.cadence_seconds"
+        None, description="the interval between probes, such as 10s; default: the service's"
     )
     within: str | float | None = Field(
-        None, description="the timeout, after which the check fails; default: canary.deadline_seconds"
+        None, description="the timeout, after which the check fails; default: the service's"
     )
     name: str | None = Field(None, description="default: derived from the service's name and the URL's path")
 
@@ -51,7 +51,7 @@ def expand_check(value: Any) -> dict[str, Any]:
     check: dict[str, Any] = {"name": UNNAMED, **value}
     for shorthand, setting in (("every", "cadence_seconds"), ("within", "deadline_seconds")):
         if shorthand in check:
-            check[setting] = parse_duration(check.pop(shorthand))
+            check[setting] = parse_seconds(check.pop(shorthand))
     if "kind" in check:
         return check
     url_keys = [key for key in ("url", *METHODS) if key in check]

@@ -1,7 +1,8 @@
-"""Expand the shorthand sections ``services``, ``notify`` and ``report`` into the components' own settings (pure).
+"""Expand the shorthand sections ``defaults``, ``services``, ``notify`` and ``report`` into full settings (pure).
 
 The derived settings go into the sections ``canary``, ``collector`` and ``cfa`` (the alarm engine). This runs on the
-file's raw values, before they are validated. Values that the user sets explicitly take precedence.
+file's raw values, before they are validated. Values that the user sets explicitly in those sections take precedence,
+except over the alert settings and ``defaults.objective``.
 """
 
 import json
@@ -12,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, destinations_by_name
+from fivenines.config.defaults import Defaults
 from fivenines.config.notify import Notices
 from fivenines.config.report import WeeklyReport
 from fivenines.config.services import Services, expand_services
@@ -25,6 +27,7 @@ class Watched(BaseModel):
     services: Services = Field(
         {}, description="the services by name, each with its URLs, or with checks and an objective"
     )
+    defaults: Defaults = Field(Defaults(), description="settings for all services that do not have their own")
     notify: Notices = Field((), description="destinations for pages and tickets")
     report: WeeklyReport | None = Field(
         None, description="schedule and recipients of the weekly report; if unset, reports are made only on demand"
@@ -38,14 +41,33 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
         watched = Watched.model_validate_json(json.dumps(shorthand, default=str))
     except ValidationError:
         return values  # the caller's validation reports it, with the file's other errors
-    settings = expand_services(watched.services, _explicit_names(values.get("canary")))
+    settings = expand_services(watched.services, watched.defaults, _explicit_names(values.get("canary")))
     settings = merge_settings({"cfa": _build_routes(watched) | _cadences(watched, values.get("canary"))}, settings)
     if watched.report is not None:
         settings = merge_settings({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
         if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
             values = values | {"cfa": cfa | {"report": {}}}
-    expanded: dict[str, Any] = merge_settings(values, settings)
+    expanded: dict[str, Any] = merge_settings(_alert_settings(watched), merge_settings(values, settings))
     return expanded
+
+
+def _alert_settings(watched: Watched) -> dict[str, Any]:
+    """Return ``cfa.alerts`` and the default objective.
+
+    These replace what the ``cfa`` section says, because a copy of the annotated file spells out every default there.
+    """
+    by_service = {
+        name: settings
+        for name, service in watched.services.items()
+        if (settings := service.alert_settings | ({"needs": service.needs} if service.needs else {}))
+    }
+    alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service})
+    objectives = _without_empty({"default": watched.defaults.objective})
+    return _without_empty({"cfa": _without_empty({"alerts": alerts, "objectives": objectives})})
+
+
+def _without_empty(settings: dict[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in settings.items() if value}
 
 
 def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
@@ -56,10 +78,11 @@ def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
     default_cadence = canary.get("cadence_seconds") if isinstance(canary, dict) else None
     if not isinstance(default_cadence, int | float):
         default_cadence = CanaryConfig.model_fields["cadence_seconds"].default
-    cadences = {
-        name: min((check.cadence_seconds or default_cadence for check in service.checks), default=default_cadence)
-        for name, service in watched.services.items()
-    }
+    cadences = {}
+    for name, service in watched.services.items():
+        inherited = service.every or watched.defaults.every or default_cadence
+        intervals = (check.cadence_seconds or inherited for check in service.all_checks)
+        cadences[name] = min(intervals, default=default_cadence)
     return {"services": cadences} if cadences else {}
 
 

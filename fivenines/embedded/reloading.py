@@ -180,7 +180,7 @@ class Reloader:
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(self._settings, comparable_settings(new_config)),
-            {"state_dir", "services", "notify", *own_sections},
+            {"state_dir", "defaults", "services", "notify", *own_sections},
         )
         problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
@@ -193,6 +193,8 @@ class Reloader:
             new
         ):  # the alarm engine must restart to close the incidents of removed services
             keys, sections = keys or ["canary"], sections | {"cfa"}
+        if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
+            keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
         if problems := list(find_problems(new_config, parse_document(text, name), sections)):
             raise ReloadRejected("\n".join(problems))
         preflight.check_new_ports(runner.components(old), runner.components(new))

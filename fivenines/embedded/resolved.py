@@ -17,8 +17,8 @@ SHORTHAND_SECTIONS = set(Watched.model_fields)
 def save(state_dir: Path, given: Config, resolved: Config) -> None:
     """Save both the resolved configuration and the user's own (``given``), from which it was derived.
 
-    The resolved file omits ``services``, ``notify`` and ``report``, because they have already been expanded into the
-    other sections.
+    The resolved file omits the shorthand sections, such as ``services``, because they have already been expanded into
+    the others.
     """
     _write_private(state_dir / RESOLVED, resolved.model_dump_json(indent=1, exclude=SHORTHAND_SECTIONS))
     _write_private(state_dir / GIVEN, _serialize(given))

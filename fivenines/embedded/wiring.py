@@ -88,7 +88,7 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
         config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file}
     )
     sections = {"collector": collector, "canary": canary, "cfa": cfa, "console": console}
-    return config.model_copy(update={"state_dir": state_dir, **sections})
+    return config.model_copy(update={"state_dir": state_dir, **sections}).with_inventory()
 
 
 def _required_cells(canary: CanaryConfig, rare_operations: Collection[str]) -> int:

@@ -1,0 +1,64 @@
+"""The ``defaults`` section: settings that a service may set for itself, or inherit with all others (pure)."""
+
+from pathlib import Path
+from typing import Annotated, Any
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+
+from fivenines.config.durations import parse_seconds
+from fivenines.config.ratios import parse_objective
+
+
+def _parse_positive_seconds(value: Any) -> float:
+    if not (seconds := parse_seconds(value)):
+        raise ValueError("write a duration longer than 0, such as 10s")
+    return seconds
+
+
+def _parse_reminder(value: Any) -> float:
+    if value is False or str(value).lower() == "off":
+        return 0.0
+    try:
+        return parse_seconds(value)
+    except ValueError:
+        raise ValueError(f"write a duration such as 30m or 4h, or off, not '{value}'") from None
+
+
+Objective = Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)]
+_Seconds = Annotated[float, BeforeValidator(parse_seconds, json_schema_input_type=str | float)]
+_PositiveSeconds = Annotated[float, BeforeValidator(_parse_positive_seconds, json_schema_input_type=str | float)]
+_Reminder = Annotated[float, BeforeValidator(_parse_reminder, json_schema_input_type=str | float | bool)]
+
+
+class Defaults(BaseModel):
+    """Settings for all services. A service's own setting takes precedence, and a check's own over both."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    objective: Objective | None = Field(
+        None, description="the availability target, such as 99.9 % or 0.999; default: cfa.objectives.default"
+    )
+    every: _PositiveSeconds | None = Field(
+        None, description="the interval between probes of each check, such as 10s; default: canary.cadence_seconds"
+    )
+    within: _PositiveSeconds | None = Field(
+        None, description="the timeout of each check, such as 10s; default: canary.deadline_seconds"
+    )
+    ca_file: Path | None = Field(
+        None, description="the CA file that verifies https:// and tls:// checks; default: the system's CAs"
+    )
+    page_after: _Seconds | None = Field(
+        None, description="how long checks must fail before they page, such as 2m; default: follows from the objective"
+    )
+    quorum: int | None = Field(
+        None, ge=1, description="how many locations must see a check fail; default: most of them"
+    )
+    remind: _Reminder | None = Field(
+        None, description="the time between repeats of an unacknowledged page, or off; default: 1h"
+    )
+
+    @property
+    def alert_settings(self) -> dict[str, Any]:
+        """The alert settings that are set, under their names in ``cfa.alerts``."""
+        settings = {"page_after_seconds": self.page_after, "quorum": self.quorum, "remind_seconds": self.remind}
+        return {key: value for key, value in settings.items() if value is not None}

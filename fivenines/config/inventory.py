@@ -1,0 +1,96 @@
+"""Build the inventory of services from the expanded configuration, and validate their alert settings (pure).
+
+Only the components' own sections are read. ``services`` and ``defaults`` have been expanded into them by then, so a
+file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.json`` all give the same inventory.
+"""
+
+import difflib
+from collections.abc import Collection, Iterator, Mapping
+from graphlib import CycleError, TopologicalSorter
+from typing import NamedTuple
+
+from canary.config import CanaryConfig
+from cfa.config import CfaConfig
+from cfa.config.alerts import Alerts, ServiceAlertSettings
+from collector.config import CollectorConfig
+from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
+
+_UNSET = ServiceAlertSettings()
+
+
+class AlertProblem(NamedTuple):
+    """An alert setting that cannot work. ``service`` is None for a default."""
+
+    service: str | None
+    key: str
+    message: str
+
+
+def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig) -> Inventory:
+    """Return every monitored service. Those with only a DynamoDB endpoint or counters have no checks."""
+    names = [
+        *cfa.services,
+        *(endpoint.service for endpoint in canary.endpoints if endpoint.service),
+        *(counters.service for counters in collector.service_counters),
+    ]
+    checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in names}
+    for check in canary.checks:
+        checks.setdefault(check.service or check.name, {})[check.name] = MonitoredCheck(
+            id=check.name,
+            interval_seconds=check.cadence_seconds or canary.cadence_seconds,
+            timeout_seconds=check.deadline_seconds or canary.deadline_seconds,
+            address_count=check.address_count,
+        )
+    hosts = len(canary.zones) * canary.hosts_per_zone
+    return Inventory({name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()})
+
+
+def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
+    """Return the same services and checks, with the objectives and alert settings of ``cfa``."""
+    services = inventory.services.items()
+    return Inventory({name: _service(name, old.checks, old.probes_per_second, cfa) for name, old in services})
+
+
+def _host_rate(checks: Mapping[str, MonitoredCheck]) -> float:
+    return sum(check.address_count / check.interval_seconds for check in checks.values())
+
+
+def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: CfaConfig) -> MonitoredService:
+    own, default = cfa.alerts.services.get(name, _UNSET), cfa.alerts.default
+    remind_seconds = default.remind_seconds if own.remind_seconds is None else own.remind_seconds
+    return MonitoredService(
+        name=name,
+        objective=cfa.objectives.tables.get(name, cfa.objectives.default),
+        checks=checks,
+        page_after_seconds=default.page_after_seconds if own.page_after_seconds is None else own.page_after_seconds,
+        quorum=own.quorum or default.quorum,
+        remind_seconds=DEFAULT_REMIND_SECONDS if remind_seconds is None else remind_seconds,
+        needs=own.needs,
+        probes_per_second=rate,
+    )
+
+
+def alert_problems(alerts: Alerts, names: Collection[str], locations: int) -> Iterator[AlertProblem]:
+    """Yield settings that name no service in ``names``, circular dependencies, and quorums that cannot be reached."""
+    for service, settings in {None: alerts.default, **alerts.services}.items():
+        if settings.quorum and settings.quorum > locations:
+            remedy = f"write at most {locations}, or list more locations in canary.zones"
+            yield AlertProblem(service, "quorum", f"there are not {settings.quorum} locations; {remedy}")
+    for service, own in alerts.services.items():
+        if service not in names:
+            yield AlertProblem(service, "", _unknown_service(service, names))
+        for needed in own.needs:
+            if needed not in names:
+                yield AlertProblem(service, "needs", _unknown_service(needed, names))
+    try:
+        TopologicalSorter({service: own.needs for service, own in alerts.services.items()}).prepare()
+    except CycleError as error:
+        cycle = error.args[1][::-1]  # the sorter lists each service before the one that needs it
+        message = f"{' needs '.join(cycle)}, which is a cycle; remove one of these dependencies"
+        yield AlertProblem(cycle[0], "needs", message)
+
+
+def _unknown_service(name: str, names: Collection[str]) -> str:
+    close = difflib.get_close_matches(name, names, n=1)
+    remedy = f"did you mean '{close[0]}'?" if close else "add it to services, or remove it here"
+    return f"there is no service '{name}'; {remedy}"
