@@ -160,6 +160,12 @@ class RollingWindows:
         )
         return self._sum_newest(i, -(-seconds // resolution.seconds))
 
+    def oldest_count_at(self, node: int) -> float | None:
+        """Return the start of the oldest hour in which a scope has counts, or None if it has none."""
+        filled, hourly = np.flatnonzero(self._rings[-1][:, node].any(axis=(1, 2))), RESOLUTIONS[-1]
+        now = self._current_buckets[-1] or 0
+        return float((now - ((now - filled) % hourly.slots).max()) * hourly.seconds) if filled.size else None
+
     def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
         """Return when a scope began to fail, if results that arrived late show that this was before ``at``.
 
