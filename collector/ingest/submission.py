@@ -4,7 +4,7 @@ A submission is either a batch from a canary or customer, or the result of the c
 feed is the ordered log of accepted submissions that the alarm engine reads.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
@@ -57,9 +57,13 @@ class CustomerSubmission:
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """The result of a successful write: the submission is durable, and ``cursor`` is its position in the feed."""
+    """The result of a successful write: the submission is durable, and ``cursor`` is its position in the feed.
+
+    ``batch`` is a batch as it was stored, which may differ from what was sent (:mod:`collector.ingest.uplink`).
+    """
 
     cursor: int
+    batch: Batch | None = field(default=None, compare=False, repr=False)
 
 
 Submission = Batch | ScrapeSubmission

@@ -32,6 +32,7 @@ from collector.ingest.submission import (
     WriteResult,
     build_feed_entry,
 )
+from collector.ingest.uplink import UplinkFilter
 from collector.ledger import columns, schema
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion
@@ -57,6 +58,7 @@ class Ledger:
     def __init__(self, folder: Path) -> None:
         self._lock = lock(folder)
         self._path = database_path(folder)
+        self._uplink_filter = UplinkFilter()
         try:
             self._database = open_for_writing(self._path)
             self._load()
@@ -142,10 +144,11 @@ class Ledger:
         row = (*sender, json.dumps(decision.seen), at)
         self._database.execute("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", row)
         recused = self._record_health(batch, at)
+        batch = self._uplink_filter.apply(batch, at, trusted=not recused)
         cursor = self._append(batch, at, recused=recused)
         self._store_unobserved(batch.host, batch.zone, batch.unobserved)
         self._store_failures(batch, at, recused=recused)
-        return Stored(cursor)
+        return Stored(cursor, batch)
 
     def _get_seen_sequences(self, sender: tuple[str, str]) -> Ranges:
         if sender not in self._sequences_by_sender:

@@ -175,7 +175,7 @@ class LedgerWriter:
         for job, result in zip(jobs, results, strict=True):
             if isinstance(result, Stored) and job.submission is not None:
                 submission = job.submission.batch if isinstance(job.submission, CustomerSubmission) else job.submission
-                self.status.on_stored(submission, self._ledger.received_at)
+                self.status.on_stored(result.batch or submission, self._ledger.received_at)
         self._thread.resolve(jobs, results, lambda error: not isinstance(error, RejectedError))
         if seconds is not None:
             self.status.on_commit(seconds, len(jobs))
