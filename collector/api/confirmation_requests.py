@@ -19,9 +19,10 @@ AGAIN_SECONDS = 10.0
 OLD_SECONDS = 5.0
 """The age beyond which a failure creates no request, and a request is no longer handed out.
 
-An older failure was delayed in a canary's send queue.
+A failure's age counts from the end of its probe. An older failure was delayed in a canary's send queue.
 """
-RECENT_REQUESTS_MAX = 256
+PAGE_SIZE = 1_000
+"""The maximum number of requests in one response, which must fit into the 1 MiB that a canary reads."""
 CELLS_MAX = 10_000
 MINUTE_SECONDS = 60.0
 
@@ -39,7 +40,8 @@ class ConfirmationBoard:
         self._per_minute = per_minute
         self.last = first
         """The number of the newest request."""
-        self._recent: deque[ConfirmationRequest] = deque(maxlen=RECENT_REQUESTS_MAX)
+        self._recent: deque[ConfirmationRequest] = deque(maxlen=CELLS_MAX)
+        """The unexpired requests. There is room for one per cell, so that a burst does not push out another service's."""
         self._requested_at: dict[CellKey, float] = {}
         self._request_times: dict[str, deque[float]] = {}
         self._untrusted_hosts: set[str] = set()
@@ -57,6 +59,8 @@ class ConfirmationBoard:
             for failure in _select_recent_failures(batch, at)
             if self._pass_rate_limits(failure, at)
         )
+        while self._recent and at - self._recent[0].at > OLD_SECONDS:
+            self._recent.popleft()
         self._recent.extend(requests)
         return requests
 
@@ -100,11 +104,10 @@ class ConfirmationBoard:
         )
 
     def list_after(self, number: int, at: float) -> ConfirmationRequests:
-        """Return the requests after ``number`` that have not expired at ``at``."""
-        return ConfirmationRequests(
-            self.last,
-            tuple(request for request in self._recent if request.number > number and at - request.at <= OLD_SECONDS),
-        )
+        """Return the first page of the requests after ``number`` that have not expired at ``at``."""
+        pending = [request for request in self._recent if request.number > number and at - request.at <= OLD_SECONDS]
+        page = tuple(pending[:PAGE_SIZE])
+        return ConfirmationRequests(page[-1].number if len(pending) > PAGE_SIZE else self.last, page)
 
 
 def _select_recent_failures(batch: Batch, at: float) -> Iterator[Observation]:
@@ -112,5 +115,5 @@ def _select_recent_failures(batch: Batch, at: float) -> Iterator[Observation]:
     for reading in batch.readings:
         if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
             for failure in reading.failures:
-                if failure.outcome.is_bad and at - failure.at <= OLD_SECONDS:
+                if failure.outcome.is_bad and at - (failure.at + failure.total_ms / 1000) <= OLD_SECONDS:
                     yield failure

@@ -90,3 +90,25 @@ async def test_whoever_waits_hears_of_a_failure_as_soon_as_it_is_durable(tmp_pat
         assert (await client.get("/v1/asks?after=x"))[0] == 400
         page = (await client.get("/metrics"))[1]
         assert 'collector_confirm_asks_total{result="asked"} 1.0' in page
+
+
+def test_a_failing_service_does_not_starve_anothers_first_failure() -> None:
+    """Neither a long outage nor a burst of a thousand failing checks takes the request of another service."""
+    board = ConfirmationBoard(2, 0)
+    for second in range(50):
+        board.create_requests(failing(at=NOW + second, endpoint="shop", table="shop"), NOW + second)
+    assert board.counts["budget"] > 0
+    at, polled = NOW + 50, board.last
+    board.create_requests(failing(at=at, endpoint="api", table="api"), at)
+    for number in range(1000):
+        board.create_requests(failing(at=at, endpoint=f"shop-{number}", table="shop"), at)
+    page = board.list_after(polled, at)
+    assert page.asks[0].endpoint == "api"
+    assert len(page.asks) + len(board.list_after(page.after, at).asks) == 1001
+
+
+def test_a_long_timeout_is_confirmed_too() -> None:
+    """A probe that has just timed out after 20 s is a recent failure."""
+    timeout = failing(outcome=Outcome.TIMEOUT, reason="deadline", total_ms=20_000.0)
+    assert ConfirmationBoard(10, 0).create_requests(timeout, NOW + 21 + OLD_SECONDS) == ()
+    assert len(ConfirmationBoard(10, 0).create_requests(timeout, NOW + 20.1)) == 1
