@@ -19,10 +19,10 @@ from numpy.typing import NDArray
 
 from cfa.reports.model import source_name
 from cfa.reports.sla import ERRORS, PROCESSED, SlaCounts
+from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import service_of
 from fivenines_core.wire.totals import TotalKey, Totals
-from fivenines_core.wire.codec import UnobservedRow
 
 ScopeKey = tuple[str, str, str, str]
 """A tuple of vantage, scope kind, scope and level. The level is single attempts, or calls with their retries.

@@ -9,32 +9,36 @@ customers or servers). Each is computed with several formulas, or "views"; see :
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
+from itertools import pairwise
 
 import numpy as np
 
 from cfa.config.slow import SlowObjective
 from cfa.reports.accounting import accounting_notes
-from cfa.reports.model import CoverageLine, AvailabilityFigure, ReportedIncident, Provenance, Report, View
-from cfa.reports.aggregate import IntervalCounts, IntervalAggregator, ScopeKey
+from cfa.reports.aggregate import IntervalAggregator, IntervalCounts, ScopeKey
 from cfa.reports.latency import latency_lines
+from cfa.reports.model import AvailabilityFigure, CoverageLine, Provenance, Report, ReportedIncident, View
 from cfa.reports.over_time import daily_lines, interval_lines, worst_intervals
 from cfa.reports.period import Period
 from cfa.reports.sla import (
     OBJECTIVES,
     Verdict,
+    compute_uptime,
     credit_percent,
     request_availability,
     requests_needed,
-    compute_uptime,
     verdict,
 )
 from cfa.reports.summary import ReportBins, build_summaries, total_lines
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import sum_rows
-from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 
 CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
 """Reasons why counts from customers went missing. These are not missed probes, so they add no unobserved minutes."""
+MIN_OFF_SECONDS = 3_600
+"""A shorter stretch without data may lie between two probes, and is not taken to mean that fivenines was off."""
 MAX_DETAILED_NAMES = 200
 """The number of services, and of tables, that get per-interval statistics. Those with the most failures are chosen."""
 SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
@@ -56,6 +60,7 @@ class ReportTerms:
     slow: Mapping[str, SlowObjective] = field(default_factory=dict)
     services: tuple[str, ...] = ()
     """Services that are listed even if the ledger has no counts for them."""
+    inventory: Inventory = field(default_factory=Inventory)
 
     def objective_of(self, kind: str, scope: str) -> float:
         """Return a scope's objective. A component of a service inherits the service's unless it has its own."""
@@ -100,6 +105,7 @@ def assemble_report(
     period = bins.period
     until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
     lines = tuple(interval_lines(aggregator))
+    budgets = {name: service.budget_failures for name, service in terms.inventory.services.items()}
     return Report(
         region=terms.region,
         period=period.name,
@@ -125,9 +131,20 @@ def assemble_report(
         latency=tuple(latency_lines(aggregator.latency, terms.slow)),
         left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
-        summaries=tuple(build_summaries(aggregator, bins, terms.objective_of)),
+        summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets)),
         totals=total_lines(bins, terms.objective_of, terms.services),
+        off_spans=_find_off_spans(aggregator, terms.inventory),
     )
+
+
+def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tuple[tuple[int, int], ...]:
+    """Return the stretches without data from any source that are too long to lie between two probes."""
+    watched = sorted({start for by_start in aggregator.scopes.values() for start in by_start})
+    intervals = [check.interval_seconds for service in inventory.services.values() for check in service.checks.values()]
+    min_seconds = max(MIN_OFF_SECONDS, 3 * min(intervals, default=0.0))
+    edges = (aggregator.starts.start - INTERVAL_SECONDS, *watched, aggregator.starts.stop) if watched else ()
+    gaps = ((before + INTERVAL_SECONDS, after) for before, after in pairwise(edges))
+    return tuple((start, end) for start, end in gaps if end - start >= min_seconds)
 
 
 def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) -> Iterable[AvailabilityFigure]:

@@ -11,13 +11,13 @@ from itertools import pairwise
 from typing import Protocol
 
 from cfa.config import CfaConfig
-from cfa.reports.build import ReportTerms, assemble_report
-from cfa.reports.model import ReportedIncident, Report
 from cfa.reports.aggregate import IntervalAggregator
+from cfa.reports.build import ReportTerms, assemble_report
+from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.period import Period
 from cfa.reports.summary import ReportBins
-from fivenines_core.wire.totals import Totals, merge_totals
 from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.totals import Totals, merge_totals
 
 CHUNK_SECONDS = 86400
 
@@ -91,6 +91,7 @@ async def compute_report(
         sla=config.sla,
         slow=objectives.slow,
         services=config.report.services if config.report else (),
+        inventory=config.inventory,
     )
     report = assemble_report(terms, aggregator, bins, incidents, now=now)
     return report if counters is None or counters.version.all() else replace(report, provisional=True)

@@ -39,7 +39,9 @@ async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None =
             " cfa.host and cfa.port, or read the ledger's files with --history"
         ) from error
     if response.status != 200:
-        raise ReportUnavailable(f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_error_message(body)}")
+        raise ReportUnavailable(
+            f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_error_message(body)}"
+        )
     try:
         return msgspec.json.decode(body, type=Report)
     except msgspec.DecodeError as error:

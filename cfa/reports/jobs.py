@@ -21,12 +21,12 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.incident import Incident
 from cfa.reports.compute import CombinedLedgers, compute_report
-from cfa.reports.model import ReportedIncident, Report
+from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, media_type
 from cfa.reports.files import REPORT_TIMEOUT_SECONDS, has_pdf, write_report
 from cfa.reports.layout import one_line_summary
+from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.page import render_mail_body
 from cfa.reports.period import Period
-from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, media_type
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.wire.totals import Totals

@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from cfa.reports import wording
 from cfa.reports.model import (
     SOURCE_PRIORITY,
-    DayLine,
     AvailabilityFigure,
-    ReportedIncident,
+    DayLine,
     LatencyLine,
     Report,
+    ReportedIncident,
     ScopeSummary,
     TotalLine,
     source_rank,
@@ -47,6 +47,7 @@ class Headline:
     summary: ScopeSummary | None
     latency: LatencyLine | None
     incidents: tuple[ReportedIncident, ...]
+    blips: tuple[ReportedIncident, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,6 +99,7 @@ def build_headlines(report: Report) -> list[Headline]:
     )
     summaries = {(summary.scope_kind, summary.scope): summary for summary in report.summaries}
     notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
+    blips = [incident for incident in report.incidents if incident.blip]
     pages = []
     for (kind, scope), by_source in by_scope.items():
         first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
@@ -114,6 +116,7 @@ def build_headlines(report: Report) -> list[Headline]:
                     for incident in notified
                     if not scope or scope in {table.partition("/")[0] for table in incident.tables}
                 ),
+                blips=tuple(blip for blip in blips if scope in blip.tables),
             )
         )
     services = [page for page in pages if page.figure.scope_kind == "service"]
@@ -152,7 +155,7 @@ def describe_failures(page: Headline, report: Report) -> str:
         )
         spans += [*earlier, (began, ended and ended - confirmation_seconds)]
     end = min(report.end, report.computed_at)
-    seconds = _union_seconds(((max(began, report.start), min(ended or end, end)) for began, ended in spans), end)
+    seconds = _watched_seconds(((max(began, report.start), min(ended or end, end)) for began, ended in spans), report)
     incident_sentence = wording.counted(len(page.incidents), "incident") + (
         f", {wording.duration(seconds)} in all. " if seconds else ". "
     )
@@ -168,7 +171,9 @@ def mail_facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
     """Yield the page's summary cards as (label, text) lines for the mail."""
     if (summary := page.summary) is None:
         return
-    yield "Error budget of 30 days", wording.budget(summary.budget_left)
+    yield "Error budget of 30 days", wording.budget(summary.shown_budget_left)
+    if page.blips:
+        yield "Blips", f"{wording.counted(len(page.blips), 'outage')} too short to page"
     yield (
         "Last four weeks",
         " → ".join(wording.against(ratio, page.figure.objective) for ratio in summary.weeks.values()),
@@ -227,7 +232,21 @@ def _section_title(figure: AvailabilityFigure) -> str:
 def paged_seconds(report: Report) -> float:
     """Return the total time during which at least one paging incident was open. Overlaps count once."""
     pages = (incident for incident in report.incidents if incident.severity == "page")
-    return _union_seconds((episode for incident in pages for episode in incident.episodes), report.computed_at)
+    return _watched_seconds((episode for incident in pages for episode in incident.episodes), report)
+
+
+def without_off_time(seconds: float | None, incident: ReportedIncident, report: Report) -> float | None:
+    """Return a length of the incident, less the time within it in which fivenines was off. None if it is open."""
+    if seconds is None:
+        return None
+    off_seconds = _union_seconds(incident.episodes, report.computed_at) - _watched_seconds(incident.episodes, report)
+    return max(0.0, seconds - off_seconds)
+
+
+def _watched_seconds(episodes: Iterable[tuple[float, float | None]], report: Report) -> float:
+    """Return the time that the episodes cover, leaving out the time in which fivenines was off."""
+    now = report.computed_at
+    return _union_seconds((*episodes, *report.off_spans), now) - _union_seconds(report.off_spans, now)
 
 
 def _union_seconds(episodes: Iterable[tuple[float, float | None]], now: float) -> float:

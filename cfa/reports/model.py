@@ -179,6 +179,9 @@ class ReportedIncident:
     category: str = "availability"
     folded_into: str | None = None
     notes: tuple[str, ...] = ()
+    title: str = ""
+    blip: bool = False
+    """True for an outage that ended before it would have paged."""
 
     @classmethod
     def of(cls, incident: Incident) -> "ReportedIncident":
@@ -207,12 +210,14 @@ class ReportedIncident:
             summary=incident.summary,
             episodes=tuple((episode.first_failure_at, episode.closed_at) for episode in episodes),
             failing_seconds=None if incident.closed_at is None else sum(durations) - confirmation_seconds,
-            tables=tuple(dict.fromkeys((*scope_names, *incident.blast_radius.tables))),
+            tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
             failures=incident.evidence.failures,
             attempts=incident.evidence.attempts,
             category=incident.category,
             folded_into=incident.folded_into,
             notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
+            title=incident.title,
+            blip=incident.closed_reason == "blip",
         )
 
 
@@ -249,9 +254,12 @@ class IntervalRun:
 class ScopeSummary(SourcedLine):
     """The statistics that the page of a service or of the region shows beside its availability.
 
-    ``budget_left`` is the remaining fraction of the 30-day error budget, negative if overspent. ``weeks`` maps week
-    names to availability. The 99th percentiles are upper bounds of histogram buckets. A percentile of None is above the
-    last bucket's bound, unless ``slowest_hour`` is None too: then latency was not measured.
+    ``budget_left`` is the remaining fraction of the failures allowed among the requests of 30 days, negative if
+    overspent. ``full_budget_left`` is that of the failures allowed in 30 days of planned probes, or None without any.
+
+    ``weeks`` maps week names to availability. The 99th percentiles are upper bounds of histogram buckets. A
+    percentile of None is above the last bucket's bound, unless ``slowest_hour`` is None too: then latency was not
+    measured.
     """
 
     scope_kind: str
@@ -262,6 +270,12 @@ class ScopeSummary(SourcedLine):
     slowest_hour: int | None
     slowest_p99_ms: float | None
     p99_ms: float | None
+    full_budget_left: float | None = None
+
+    @property
+    def shown_budget_left(self) -> float | None:
+        """The remaining fraction of the error budget that the report shows."""
+        return self.budget_left if self.full_budget_left is None else self.full_budget_left
 
     @property
     def gaps(self) -> list[IntervalRun]:
@@ -296,6 +310,7 @@ class Report:
     * ``sla``: the name of an agreement. If set, the page also shows the ``sla`` view and service credits.
     * ``left_out``: the number of services and tables that appear only in ``totals``, as others had more failures.
     * ``incidents_known``: false if incidents were not fetched.
+    * ``off_spans``: the start and end of each long stretch without any data, in which fivenines was off.
     """
 
     region: str
@@ -324,6 +339,7 @@ class Report:
     time_zone: str = "UTC"
     summaries: tuple[ScopeSummary, ...] = ()
     totals: tuple[TotalLine, ...] = ()
+    off_spans: tuple[tuple[int, int], ...] = ()
 
     @property
     def span(self) -> Period:

@@ -6,8 +6,8 @@ attempts, or calls with their retries).
 
 from collections.abc import Iterable
 
-from cfa.reports.model import DayLine, IntervalLine
 from cfa.reports.aggregate import IntervalAggregator
+from cfa.reports.model import DayLine, IntervalLine
 from cfa.reports.period import Period
 
 WORST_INTERVALS = 12

@@ -6,8 +6,7 @@ from typing import Any
 
 import jinja2
 
-from cfa.reports import layout
-from cfa.reports import wording
+from cfa.reports import layout, wording
 from cfa.reports.model import Report
 from cfa.reports.strip import SHADES, merge_runs, shade, strip
 
@@ -56,6 +55,7 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
         "number": lambda value: f"{value:,}",
         "what": wording.what,
+        "watched": lambda seconds, incident: layout.without_off_time(seconds, incident, report),
         "in_time": wording.in_time,
         "facts": lambda page: layout.mail_facts(page, report.span),
         "story": lambda page: layout.describe_failures(page, report),

@@ -23,7 +23,17 @@ TABLES = {
 """File name suffixes, mapped to the attribute of the report that holds the rows."""
 TIME_COLUMNS = ("start", "began_at", "paged_at", "closed_at", "episodes")
 """Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
-TRAILING_COLUMNS = ("failing_seconds", "tables", "failures", "attempts", "category", "folded_into", "notes")
+TRAILING_COLUMNS = (
+    "failing_seconds",
+    "tables",
+    "failures",
+    "attempts",
+    "category",
+    "folded_into",
+    "notes",
+    "title",
+    "blip",
+)
 """Incident columns that go after the ``_utc`` columns, because programs may read the earlier ones by position."""
 RATIO_COLUMNS = ("ratio", "low", "high", "objective", "coverage")
 SHEET_ROWS = 1_048_575

@@ -86,10 +86,14 @@ def count_for_sla(counts: Mapping[Outcome, int]) -> SlaCounts:
     )
 
 
-def compute_uptime(counts_by_start: Mapping[int, SlaCounts], starts: range, excluded: frozenset[int] = frozenset()) -> Uptime:
+def compute_uptime(
+    counts_by_start: Mapping[int, SlaCounts], starts: range, excluded: frozenset[int] = frozenset()
+) -> Uptime:
     """Compute the uptime over the intervals that begin at ``starts``. An interval without counts had no requests."""
     counted = [start for start in starts if start not in excluded]
-    with_requests = [counts_by_start[start] for start in counted if start in counts_by_start and counts_by_start[start].requests]
+    with_requests = [
+        counts_by_start[start] for start in counted if start in counts_by_start and counts_by_start[start].requests
+    ]
     return Uptime(
         intervals=len(counted),
         empty=len(counted) - len(with_requests),

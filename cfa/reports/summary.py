@@ -5,16 +5,17 @@ read in chunks from the ledger, the collector's database of request counts. The 
 of (who counted, kind of scope, name of the service or table, attempts or calls).
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 import numpy as np
 
-from cfa.statistics.objective import budget_remaining
-from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_rank, source_name
+from cfa.api.services.budget import full_budget_remaining
 from cfa.reports.aggregate import IntervalAggregator, Ints, ScopeKey
+from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
 from cfa.reports.period import Period
 from cfa.reports.sla import PROCESSED, verdict_from_counts
 from cfa.reports.strip import merge_runs
+from cfa.statistics.objective import budget_remaining
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, service_of
@@ -129,9 +130,12 @@ def total_lines(bins: ReportBins, objective_of: ObjectiveOf, services: Iterable[
 
 
 def build_summaries(
-    aggregator: IntervalAggregator, bins: ReportBins, objective_of: ObjectiveOf
+    aggregator: IntervalAggregator, bins: ReportBins, objective_of: ObjectiveOf, budgets: Mapping[str, float]
 ) -> Iterator[ScopeSummary]:
-    """Yield the summary of the region and of each service that has a page, each from its preferred source."""
+    """Yield the summary of the region and of each service that has a page, each from its preferred source.
+
+    ``budgets`` holds the failed probes that each service is allowed in 30 days.
+    """
     keys = [key for key in aggregator.scopes if key[1] in ("service", "region")]
     keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
@@ -140,12 +144,14 @@ def build_summaries(
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = {start: (interval.good, interval.bad) for start, interval in aggregator.scopes[key].items()}
+        budget = budgets.get(scope) if (key[0], kind, key[3]) == ("canary", "service", "attempt") else None
         yield ScopeSummary(
             vantage=key[0],
             level=key[3],
             scope_kind=kind,
             scope=scope,
             budget_left=budget_remaining(*month, allowed) if allowed else None,
+            full_budget_left=full_budget_remaining(month[1], budget) if budget else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
             runs=merge_runs(counts, aggregator.starts, aggregator.excluded_starts_of(key)),
             slowest_hour=bins.hours.edges[slowest] if hours.any() else None,

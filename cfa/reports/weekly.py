@@ -11,10 +11,10 @@ from collections.abc import Awaitable, Callable
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
-from cfa.reports.period import Period
 from cfa.engine.state.database import ALL, StateStore
-from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.edition import Edition, read_edition
+from cfa.reports.job_process import ReportFailed, run_in_child
+from cfa.reports.period import Period
 from cfa.reports.receivers import deliver, list_receivers
 from cfa.reports.schedule import due_weeks, next_due_at, week_number
 

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Sequence
 from math import ceil, floor, log10
 
-from cfa.reports.model import AvailabilityFigure, ReportedIncident, LatencyLine, TotalLine
+from cfa.reports.model import AvailabilityFigure, LatencyLine, ReportedIncident, TotalLine
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SOURCES = {
@@ -103,8 +103,8 @@ def in_time(line: LatencyLine) -> str:
 
 
 def what(incident: ReportedIncident) -> str:
-    """Return an incident's summary without the evidence and the UTC time. The report's annex shows it in full."""
-    return re.split(r", [\d.]+ % since \d\d:", incident.summary)[0]
+    """Return an incident's title, or else its summary without the evidence and the UTC time."""
+    return incident.title or re.split(r", [\d.]+ % since \d\d:", incident.summary)[0]
 
 
 def felt(incident: ReportedIncident) -> str:

@@ -1,0 +1,36 @@
+"""Compute how much of a service's error budget is left, and when it will be spent (pure).
+
+There are two denominators. The *full* budget is the failures that the objective allows in 30 days of planned probes;
+people are shown this one. The *earned* budget is the failures that it allows among the attempts made so far. A service
+without planned probes has only the earned budget, which then stands in for the full one.
+"""
+
+from fivenines_core.model.inventory import BUDGET_SECONDS
+
+
+def full_budget_remaining(bad: int, budget_failures: float) -> float:
+    """Return the fraction of ``budget_failures`` that ``bad`` failed probes leave; negative if it is overspent."""
+    return round(1.0 - bad / budget_failures, 9)
+
+
+def full_budget_seconds(left: float | None, rate: float | None, *, is_window_full: bool) -> float | None:
+    """Return the seconds until the full budget is spent at the burn ``rate``, or None if it will not be.
+
+    Once the 30-day window is full, old failures are assumed to drop out of it at their average rate.
+    """
+    if left is None or rate is None or left <= 0 or rate <= 1:
+        return None
+    return BUDGET_SECONDS * left / (rate - (1 - left if is_window_full else 0))
+
+
+def earned_budget_seconds(left: float | None, rate: float | None, hours: float) -> float | None:
+    """Return the seconds until the earned budget is spent at the burn ``rate``, or None if it will not be.
+
+    ``left`` is the fraction of the budget that remains. ``hours`` is the traffic in the 30-day window, measured in
+    hours of current traffic. While the window is not yet full, every new attempt adds to the budget. Once it is full,
+    old failures are assumed to drop out of it at their average rate.
+    """
+    if left is None or rate is None or left <= 0 or rate <= 1:
+        return None
+    is_full = hours * 3600 >= 0.99 * BUDGET_SECONDS
+    return min(BUDGET_SECONDS, 3600 * hours * left / (rate - (1 - left if is_full else 1)))
