@@ -11,7 +11,7 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     def worst(metric: str, *more: str, end: str = "min") -> str:
         return f"{end} by (service) ({q.engine(metric, *matchers, *more)})"
 
-    budget = worst("cfa_service_error_budget_remaining_ratio")
+    budget = worst("cfa_service_full_budget_remaining_ratio")
     return {
         "State": (p.STATE, q.service_state(*matchers)),
         "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', end='max')}"),
@@ -21,7 +21,7 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
         "Budget left": (p.BUDGET, q.budget_left(budget)),
         "Budget gone": (
             p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate"}),
-            f"1000 * {worst('cfa_service_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)",
+            f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)",
         ),
         "Requests": (p.Scale("short"), f"sum by (service) ({q.engine('cfa_service_attempts', *matchers)})"),
     }  # fmt: skip

@@ -100,6 +100,14 @@ def days(series: Series, objective: float | None) -> list[tuple[str, str]]:
     return bars
 
 
+def watched_seconds(series: Series, start: float, end: float) -> float:
+    """Return the time from ``start`` to ``end``, less the whole steps in it without data, when fivenines was off."""
+    if series.is_partial:
+        return end - start
+    gaps = (series.start + index * series.step for index, counts in enumerate(_counts(series)) if not any(counts))
+    return end - start - series.step * sum(start <= gap and gap + series.step <= end for gap in gaps)
+
+
 def _mood(ratio: float | None, objective: float) -> str:
     if ratio is None:
         return "blind"

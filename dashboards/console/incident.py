@@ -148,7 +148,7 @@ def card(incident: Incident, now: float) -> IncidentCard:
     return IncidentCard(
         id=incident.id,
         mood=mood,
-        severity=incident.severity,
+        severity="blip" if incident.is_blip else incident.severity,
         state=incident.state if is_open else "over",
         title=headline(incident),
         brief=_brief(incident, now),
@@ -166,6 +166,8 @@ def card(incident: Incident, now: float) -> IncidentCard:
 
 def headline(incident: Incident) -> str:
     """Return the incident's title: what is affected and how it fails, without statistics."""
+    if incident.title:
+        return incident.title
     if title := service_title(incident):
         return STATISTICS_SUFFIX.sub("", title)
     scope_text = wording.capital(wording.scope(incident.scope))
@@ -280,7 +282,7 @@ def build_detail(incident: Incident, now: float) -> IncidentDetail:
         sure=_confidence_fact(incident),
         related=_related(incident),
         recovery=_recovery_text(incident),
-        next_steps=advice.first_steps(incident),
+        next_steps=tuple(incident.next_steps) or advice.first_steps(incident),
         bad=wording.listing(incident.witnesses.bad or incident.evidence.hosts),
         good=wording.listing(incident.witnesses.good),
         recused=wording.listing(incident.witnesses.recused),

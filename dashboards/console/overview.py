@@ -61,7 +61,7 @@ def public_state(service: Service, response: Services) -> str:
         ticket.id for ticket in response.incidents if not ticket.operations and not ticket.evidence.failures
     }
     is_harmless = bool(service.incidents) and all(ticket.id in harmless_ids for ticket in service.incidents)
-    return "ok" if is_harmless and service.state == "degraded" else service.state
+    return "ok" if is_harmless and service.state == "degraded" and service.pending_seconds is None else service.state
 
 
 def is_stale(monitoring: Monitoring) -> bool:
@@ -123,6 +123,8 @@ def split_rows(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence
 
 def condition(service: Service, now: float) -> str:
     """Describe a service's state and since when it has held."""
+    if countdown := page_countdown(service):
+        return wording.capital(countdown)
     if service.state == "degraded" and not service.incidents:
         return "The latest requests failed"
     if service.since is None:
@@ -130,25 +132,50 @@ def condition(service: Service, now: float) -> str:
     return f"{state(service).word} {wording.since(service.since, now)}"
 
 
+def page_countdown(service: Service) -> str:
+    """Return "down for 4 s, pages at 30 s" for a service that is down and has not paged yet, and "" for any other."""
+    if service.state != "degraded" or service.pending_seconds is None or service.page_after_seconds is None:
+        return ""
+    return f"down for {wording.seconds(int(service.pending_seconds))}, pages at {wording.seconds(service.page_after_seconds)}"
+
+
+def page_rule(service: Service) -> str:
+    """Explain how long the service must be down before it pages, and why. Empty for a service without checks."""
+    if service.page_after_seconds is None:
+        return ""
+    reasons = {
+        "configured": "as set by page_after",
+        "objective": f"the default for an objective of {wording.objective(service.objective)}",
+        "recent_short_outage": "because it had an outage of under two minutes in the last 30 days",
+    }
+    reason = reasons.get(service.page_after_reason or "")
+    return f"Pages after {wording.seconds(service.page_after_seconds)} of downtime{f', {reason}' if reason else ''}."
+
+
+def period(service: Service) -> str:
+    """Name the time that the service's availability covers: "in 30 days", or "since 26 Dec" until then."""
+    return "in 30 days" if service.watched_since is None else f"since {wording.day(service.watched_since)}"
+
+
 def cause(service: Service, incidents: Sequence[Incident]) -> str:
     """Return the headline of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
     full_incident = next((candidate for candidate in incidents if candidate.id == worst.id), None)
-    text = incident.headline(full_incident) if full_incident else worst.summary.partition(";")[0]
+    text = incident.headline(full_incident) if full_incident else worst.title or worst.summary.partition(";")[0]
     return text.removeprefix(f"{service.name}, ").removeprefix(f"{service.name}: ")
 
 
 def budget(service: Service, now: float) -> str:
     """Describe the remaining error budget, and how long it will last."""
-    left = service.budget_remaining
+    left = service.budget_left
     if left is None:
         return "Budget unknown"
     if left <= 0:
-        return f"Overspent: {wording.times(1 - left)} the failures allowed so far" if left < 0 else "Budget used up"
+        return f"Overspent: {wording.times(1 - left)} the failures allowed" if left < 0 else "Budget used up"
     text = f"{int(round(left * 100, 6)) or '<1'}{wording.THIN}% of budget left"
-    if service.budget_gone_at is None:
+    if service.budget_ends_at is None:
         return text
-    return f"{text}, gone in {wording.roughly(service.budget_gone_at - now)} at this rate"
+    return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at this rate"
 
 
 def problems(monitoring: Monitoring) -> list[str]:

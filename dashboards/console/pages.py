@@ -69,8 +69,9 @@ class OperatorPages:
     async def _service(self, request: web.Request) -> View:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
         service = await self._read(f"/v1/services/{segment(name)}", payloads.Service)
+        past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
         past, series, days = await asyncio.gather(
-            self._read(f"/v1/incidents?{_encode_query(state='all', service=name, limit=5)}", payloads.Incidents),
+            self._read(f"/v1/incidents?{past_query}", payloads.Incidents),
             self._histories.get([name], span),
             self._histories.get([name], "90d"),
         )
@@ -83,6 +84,7 @@ class OperatorPages:
         query = _encode_query(
             state=_choice_param(request, "state", ("open", "closed")) or "all",
             severity=_choice_param(request, "severity", ("page", "ticket", "watch")),
+            blips="only" if request.query.get("severity") == "blip" else "exclude",
             since=_days_ago(int(days)) if days else 0,
             q=_text_param(request, "q"),
             service=_text_param(request, "service"),

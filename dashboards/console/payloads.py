@@ -255,7 +255,9 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     closed_at: float | None = None
     closed_reason: str | None = None
     reason: str = ""
+    title: str = ""
     summary: str = ""
+    next_steps: list[str] = []
     evidence: Evidence = Evidence()
     witnesses: Observers = Observers()
     servers: ServerVerdict = ServerVerdict()
@@ -276,6 +278,11 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     def may_still_fail(self) -> bool:
         """True if the incident was closed without evidence that the failures have ended."""
         return bool(self.folded_into) or (self.recovery is not None and not self.recovery.successes)
+
+    @property
+    def is_blip(self) -> bool:
+        """True for the record of an outage that ended before it would have paged."""
+        return self.closed_reason == "blip"
 
     @property
     def main_reason(self) -> str:
@@ -329,7 +336,7 @@ class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Service(msgspec.Struct, frozen=True, kw_only=True):
-    """A row of ``GET /v1/services``; ``GET /v1/services/NAME`` adds the last four fields."""
+    """A row of ``GET /v1/services``; ``GET /v1/services/NAME`` adds the fields from ``at`` on."""
 
     name: str
     kind: str = "service"
@@ -344,11 +351,30 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     budget_remaining: float | None = None
     burn_rate: float | None = None
     budget_gone_at: float | None = None
+    full_budget_remaining: float | None = None
+    full_budget_gone_at: float | None = None
+    watched_since: float | None = None
+    counters: Window | None = None
+    pending_seconds: float | None = None
+    page_after_seconds: float | None = None
+    page_after_reason: str | None = None
     slow_ms: float | None = None
     at: float = 0.0
     windows: dict[str, Window] = {}
     matrix: list[Cell] = []
     parts: list[ServiceComponent] = []
+    blips: list[Incident] = []
+    blips_total: int = 0
+
+    @property
+    def budget_left(self) -> float | None:
+        """The fraction of the error budget to show. An older alarm engine sends only ``budget_remaining``."""
+        return self.budget_remaining if self.full_budget_remaining is None else self.full_budget_remaining
+
+    @property
+    def budget_ends_at(self) -> float | None:
+        """The time at which :attr:`budget_left` is spent at the current rate, if ever."""
+        return self.budget_gone_at if self.full_budget_remaining is None else self.full_budget_gone_at
 
 
 class Canaries(msgspec.Struct, frozen=True, kw_only=True):

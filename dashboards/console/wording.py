@@ -125,6 +125,13 @@ def duration(seconds: float | None) -> str:
     return f"{rest}{THIN}s"
 
 
+def seconds(value: float) -> str:
+    """Format a short duration without needless digits: ``3 s``, ``1.5 s``, ``2 min``, ``2 min 30 s``."""
+    if value < 60:
+        return f"{round(value, 1):g}{THIN}s"
+    return f"{int(value // 60)}{THIN}min" if value % 60 == 0 else duration(value)
+
+
 def ago(at: float | None, now: float) -> str:
     """Format the time elapsed between ``at`` and ``now``, as in ``4 min 10 s ago``."""
     return NOTHING if at is None else f"{duration(round(now - at)) if now - at >= 1 else f'0{THIN}s'} ago"

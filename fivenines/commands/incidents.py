@@ -37,6 +37,9 @@ def incidents(
     ] = "",
     service: Annotated[str, typer.Option("--service", help="Only incidents of this service.")] = "",
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
+    blips: Annotated[
+        bool, typer.Option("--blips", help="List the blips instead: outages that were too short to page.")
+    ] = False,
     limit: Annotated[
         int, typer.Option("--limit", min=1, max=1000, help="Show at most this many, newest first.")
     ] = 1000,
@@ -57,6 +60,7 @@ def incidents(
     """
     client = operator_client(config, cfa)
     filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
+    filters["blips"] = "only" if blips else "exclude"
     try:
         match what or ["list"]:
             case ["list"]:

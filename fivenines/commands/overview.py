@@ -9,15 +9,21 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import msgspec
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, render_matrix
+from dashboards.console import wording
+from dashboards.console.overview import page_countdown, page_rule, period
+from dashboards.console.payloads import Service
+from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
 
 ROWS = 23
 """A terminal has 24 rows, and the prompt needs one."""
 MAX_INCIDENTS = 3
 MAX_WARNINGS = 4
+MAX_PENDING = 3
+MAX_BLIPS = 5
 _STATES = {
     "failing": ("✖", "bold red"),
     "degraded": ("!", "yellow"),
@@ -34,24 +40,62 @@ def render_overview(overview: dict[str, Any], width: int = 80, *, alone: bool = 
     """
     warnings = [_line(text, "yellow") for text in _monitoring_warnings(overview["monitoring"])]
     head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS], *_incident_lines(overview)]
+    head += _pending_lines(overview["services"])[:MAX_PENDING]
     head += [_line("")] if alone else []
     rows = overview["services"][: ROWS - len(head) - 2]
     name_width = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
     more = f"{overview['total'] - len(rows):,} more services. " if overview["total"] > len(rows) else ""
     foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
-    return Group(*head, _heading(name_width), *(_service_line(row, overview["at"], name_width) for row in rows), *foot)
+    lines = [_service_line(row, overview["at"], name_width) for row in rows]
+    return Group(*head, _heading(name_width, rows), *lines, *foot)
 
 
 def render_service_detail(row: dict[str, Any]) -> RenderableType:
-    """Render one service with its open incidents, its probe results by zone and its availability breakdown."""
+    """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
     name_width = max(7, len(row["name"]))
     incidents = _incident_lines(row | {"incidents_open": len(row["incidents"])})
     tables = [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
-    return Group(_heading(name_width), _service_line(row, row["at"], name_width), *incidents, _line(""), *tables)
+    head = [_heading(name_width, [row]), _service_line(row, row["at"], name_width), *_pending_lines([row])]
+    return Group(*head, *incidents, *_detail_lines(_parse(row)), _line(""), *tables)
 
 
-def _heading(name_width: int) -> Text:
-    return _line(_columns(f"  {'service':<{name_width}}", "state", "30 days", "objective", "budget left"), "dim")
+def _parse(row: dict[str, Any]) -> Service:
+    return msgspec.convert(row, Service)
+
+
+def _plain(text: str) -> str:
+    """Replace the console's thin spaces, which many terminal fonts lack."""
+    return text.replace(wording.THIN, " ")
+
+
+def _pending_lines(rows: list[dict[str, Any]]) -> list[Text]:
+    """Return a line for each service that is down and has not paged yet."""
+    countdowns = ((row["name"], page_countdown(_parse(row))) for row in rows)
+    return [_line(f"{'DOWN':<7}{name}: {_plain(text)}", "yellow") for name, text in countdowns if text]
+
+
+def _detail_lines(service: Service) -> Iterator[Text]:
+    """Yield the counters of a service that has checks too, its paging rule and its latest blips."""
+    if counters := service.counters:
+        failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
+        yield _line(f"Counters: {format_percent(counters.availability)}, {failed}.")
+    if rule := page_rule(service):
+        yield Text(_plain(rule))
+        yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
+    for blip in service.blips[:MAX_BLIPS]:
+        began = blip.first_failure_at or 0.0
+        lasted = _format_duration((blip.closed_at or began) - began)
+        yield _line(f"{'BLIP':<7}{wording.day(began)} {wording.clock(began)} UTC · {lasted} · {blip.title}", "dim")
+    if service.blips_total > MAX_BLIPS:
+        yield _line(f"{'':<7}All of them: fivenines incidents --blips --service {service.name}", "dim")
+
+
+def _heading(name_width: int, rows: list[dict[str, Any]]) -> Text:
+    """Render the column headings. Availability is headed "since 26 Dec" until one of ``rows`` has 30 days."""
+    measured = [_parse(row) for row in rows if row["availability"] is not None]
+    oldest = min(measured, key=lambda service: service.watched_since or 0.0, default=None)
+    span = period(oldest).removeprefix("in ") if oldest else "30 days"
+    return _line(_columns(f"  {'service':<{name_width}}", "state", span, "objective", "budget left"), "dim")
 
 
 def _line(text: str, style: str = "") -> Text:
@@ -72,7 +116,7 @@ def _summary_line(overview: dict[str, Any], *, monitoring_ok: bool) -> Text:
 def _incident_lines(overview: dict[str, Any]) -> Iterator[Text]:
     for incident in overview["incidents"][:MAX_INCIDENTS]:
         style = "red" if incident["severity"] == "page" else "yellow"
-        yield _line(f"{incident['severity'].upper():<7}{incident['summary'].partition(';')[0]}", style)
+        yield _line(f"{incident['severity'].upper():<7}{incident_title(incident)}", style)
         acknowledgement = (
             f"acknowledged by {incident['acknowledged_by']}" if incident["acknowledged_by"] else "not acknowledged"
         )
@@ -107,11 +151,12 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
 
 def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
     """Render one service; a long name is shortened in the middle, because names often differ at their ends."""
-    (sign, style), name, remaining = _STATES[row["state"]], row["name"], row["budget_remaining"]
+    service = _parse(row)
+    (sign, style), name, remaining = _STATES[service.state], service.name, service.budget_left
     name = name if len(name) <= name_width else f"{name[: name_width // 2]}…{name[name_width // 2 + 1 - name_width :]}"
     state = row["state"] + ("" if row["since"] is None else f" {_format_duration(at - row['since'])}")
     budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
-    budget += f", for {_format_duration(row['budget_gone_at'] - at)}" if row["budget_gone_at"] else ""
+    budget += f", for {_format_duration(service.budget_ends_at - at)}" if service.budget_ends_at else ""
     text = _columns(
         f"{sign} {name:<{name_width}}",
         state,
@@ -123,7 +168,7 @@ def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
 
 
 def _columns(name: str, state: str, availability: str, objective: str, budget: str) -> str:
-    return f"{name} {state:<18} {availability:>9}  {objective:>9}  {budget}"
+    return f"{name} {state}{availability:>{max(len(availability) + 1, 28 - len(state))}}  {objective:>9}  {budget}"
 
 
 def _format_duration(seconds: float) -> str:

@@ -104,7 +104,7 @@ def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Te
     at = time.strftime("%H:%M:%S", time.gmtime(status["at"]))
     parsed_incidents = msgspec.convert(incidents, list[Incident])
     opened, closed = (
-        [incident for incident in parsed_incidents if (incident.state == "open") is is_open]
+        [incident for incident in parsed_incidents if (incident.state == "open") is is_open and not incident.is_blip]
         for is_open in (True, False)
     )
     summary = choose_banner(msgspec.convert(status, Status), None, opened, closed)
@@ -194,6 +194,11 @@ def _format_window(window: dict[str, Any]) -> Text:
     )
 
 
+def incident_title(incident: dict[str, Any]) -> str:
+    """Return the incident's title, or the first clause of its summary if it has none."""
+    return str(incident.get("title") or incident["summary"].partition(";")[0])
+
+
 def incident_table(incidents: list[dict[str, Any]]) -> Table:
     """Render each incident's headline, its times, and the id for ``fivenines incidents show`` and ``ack``."""
     table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
@@ -207,11 +212,12 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
         facts = " · ".join(
             filter(None, (times, notification_summary(msgspec.convert(incident, Incident)), acknowledgement))
         )
-        description = Text(escape_for_terminal(incident["summary"].partition(";")[0])).append(
+        description = Text(escape_for_terminal(incident_title(incident))).append(
             f"\n{escape_for_terminal(facts)}\n{incident['id']}", style="dim"
         )
+        severity = "blip" if incident.get("closed_reason") == "blip" else incident["severity"]
         table.add_row(
-            Text(incident["severity"].upper(), style=_SEVERITIES[incident["severity"]] if is_open else "dim"),
+            Text(severity.upper(), style=_SEVERITIES[incident["severity"]] if is_open else "dim"),
             description,
         )
     return table
@@ -258,7 +264,7 @@ def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
         ("Incident", f"{incident['id']}  {incident['state']}  {format_scope(incident['scope'])}"),
     ]
     wrap = textwrap.TextWrapper(width, subsequent_indent=" " * 13, break_long_words=False, break_on_hyphens=False).fill
-    lines = [f"{label} {incident['summary'].partition(';')[0]}", *(f"{name:<12} {text}" for name, text in rows)]
+    lines = [f"{label} {incident_title(incident)}", *(f"{name:<12} {text}" for name, text in rows)]
     timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry)}") for entry in incident["timeline"])
     return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
 

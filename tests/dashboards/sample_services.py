@@ -20,6 +20,7 @@ def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
     return {
         "name": name, "state": "ok", "since": None, "incidents": [], "source": "canaries", "objective": 0.999, "slow_ms": 200,
         "good": total - bad, "bad": bad, "availability": 1 - bad / total, "budget_remaining": 1 - bad / total / 0.001,
+        "page_after_seconds": 45.0, "page_after_reason": "objective",
     } | changes  # fmt: skip
 
 

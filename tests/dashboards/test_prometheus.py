@@ -24,7 +24,7 @@ def samples() -> dict[str, dict[int, float]]:
             labels = f'{engine},service="{name}"'
             gauges[f"cfa_service_state{{{labels}}}"] = q.OK if active else q.UNKNOWN
             gauges[f'cfa_service_availability_ratio{{{labels},window="30d"}}'] = availability
-            gauges[f"cfa_service_error_budget_remaining_ratio{{{labels}}}"] = budget
+            gauges[f"cfa_service_full_budget_remaining_ratio{{{labels}}}"] = budget
     series = {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
     for metric, table, operation, bad in (
         ("canary_probe_attempts", "a.b", "check", 10),

@@ -29,6 +29,8 @@ MAY_BE_ABSENT = {
     "cfa_outbox_pending",
     "cfa_second_route_notices_total",
     "cfa_service_budget_gone_timestamp_seconds",
+    "cfa_service_full_budget_gone_timestamp_seconds",
+    "cfa_service_pending_seconds",
     "server_request_duration_seconds_bucket",
     "store_refused_total",
 }

@@ -1,0 +1,65 @@
+"""How the console and the terminal show a service that has not paged yet, its blips and its budget."""
+
+import io
+from typing import Any
+
+import aiohttp
+import pytest
+from msgspec import convert
+from rich.console import Console, RenderableType
+
+from dashboards.console import graphs, incident, overview
+from dashboards.console.payloads import Incident, Series, Service
+from fivenines.commands.overview import render_service_detail
+from tests.dashboards.conftest import console
+from tests.dashboards.sample_services import outage, row
+from tests.dashboards.samples import NOW, state
+
+BLIP = {"id": "i-blip", "title": "shop: HTTP 502 on GET /", "first_failure_at": NOW - 906, "closed_at": NOW - 900}
+PENDING = row(
+    "shop", 6, state="degraded", since=NOW - 4, pending_seconds=4.2, page_after_seconds=30.0, kind="service",
+    page_after_reason="recent_short_outage", budget_remaining=-40.0, full_budget_remaining=0.88, watched_since=1_766_707_200.0,
+    counters={"good": 990, "bad": 10, "availability": 0.99}, blips=[BLIP], blips_total=1,
+)  # fmt: skip
+FACTS = ("for 4 s, pages at 30 s", "88 %", "since 26 Dec", "10 of 1")
+DETAILS = ("Pages after 30 s of downtime, because it had an outage of under two minutes", "shop: HTTP 502 on GET /")
+
+
+def printed(view: RenderableType) -> str:
+    output = io.StringIO()
+    Console(file=output, width=120).print(view)
+    return output.getvalue()
+
+
+def test_the_terminal_shows_the_countdown_the_rule_and_the_blips() -> None:
+    text = printed(render_service_detail(PENDING | {"at": NOW, "matrix": [], "parts": [], "windows": {}}))
+    assert [fact for fact in (*FACTS, *DETAILS) if fact not in text] == []
+
+
+async def test_the_console_shows_the_same_and_the_status_page_no_blip() -> None:
+    async with console(state("well") | {"services": [PENDING]}) as running, aiohttp.ClientSession() as session:
+        home, detail, public = [
+            (await (await session.get(running.url + path)).text()).replace("\u202f", " ").replace("Since", "since")
+            for path in ("/", "/services/shop", "/status")
+        ]
+    assert [fact for fact in FACTS if fact not in home] == []
+    assert [fact for fact in (*FACTS, *DETAILS) if fact not in detail] == []
+    assert "since 26 Dec" in public
+    assert "HTTP 502" not in public
+
+
+@pytest.mark.parametrize("changes", [{"state": "maintenance"}, {"state": "failing"}, {"pending_seconds": None}])
+def test_only_a_pending_service_counts_down(changes: dict[str, Any]) -> None:
+    assert overview.page_countdown(convert(PENDING | changes, Service)) == ""
+
+
+def test_a_title_is_preferred_to_the_summary() -> None:
+    assert (
+        incident.headline(convert(outage(NOW, title="db: refused; shop fails"), Incident)) == "db: refused; shop fails"
+    )
+
+
+def test_days_without_data_do_not_lengthen_a_disruption() -> None:
+    series = Series(step=86_400.0, good=[5, None, None, 5], bad=[5, None, None, 5])
+    assert graphs.watched_seconds(series, 86_400 - 60, 3 * 86_400 + 60) == 120
+    assert graphs.watched_seconds(series, 100, 200) == 100
