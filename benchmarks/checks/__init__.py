@@ -1,0 +1,1 @@
+"""A virtual world for checks, shared by the noise benchmark and the property tests."""

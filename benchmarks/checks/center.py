@@ -1,0 +1,138 @@
+"""The collector and the alarm engine in virtual time, with the real evaluator and notification planner (pure)."""
+
+from collections.abc import Callable
+from functools import partial
+
+from benchmarks.checks.clock import VirtualClock
+from benchmarks.checks.faults import Message, MessageKind
+from benchmarks.checks.scenario import EPOCH, Silence, service_name, service_number
+from cfa.delivery.planning import Planner
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.actions import OperatorAction, RecordedAction
+from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.notification import LOG
+from cfa.incidents.silence import Mute
+from collector.api.confirmation_requests import ConfirmationBoard
+from fivenines.config import Config
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.confirmation import ConfirmationRequest
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry
+
+KINDS: dict[str, MessageKind] = {"trigger": "page", "update": "update", "resolve": "resolved", "ticket": "ticket"}
+TICK_SECONDS = 1.0
+
+
+class Engine:
+    """The alarm engine. While it is stopped, only its snapshots exist and its inputs wait."""
+
+    def __init__(self, config: Config, clock: VirtualClock) -> None:
+        self._config = config.cfa
+        self._clock = clock
+        self.evaluator = Evaluator(config.cfa)
+        self._planner = Planner((LOG,), config.cfa.region)
+        self._snapshots: tuple[bytes, bytes] | None = None
+        self._waiting: list[Callable[[], None]] = []
+        self._entry_at = 0.0
+        self._open: dict[str, tuple[int, ...]] = {}
+        self.messages: list[Message] = []
+
+    def stop(self) -> None:
+        """Take the snapshots."""
+        self._snapshots = self.evaluator.snapshot(), self._planner.snapshot()
+
+    def start(self) -> None:
+        """Restore the snapshots, and catch up with the feed."""
+        if self._snapshots is not None:
+            self.evaluator = Evaluator.restore(self._config, self._snapshots[0])
+            self._planner = Planner.restore((LOG,), self._config.region, self._snapshots[1])
+        waiting, self._waiting, self._snapshots = self._waiting, [], None
+        for apply in waiting:
+            apply()
+
+    def ingest(self, entry: FeedEntry) -> None:
+        """Evaluate one feed entry."""
+        if self._snapshots is not None:
+            self._waiting.append(partial(self.ingest, entry))
+            return
+        self._entry_at = self._clock.now
+        self._notify(self.evaluator.step(entry))
+
+    def silence(self, silence: Silence) -> None:
+        """Apply an operator's silence."""
+        if self._snapshots is not None:
+            self._waiting.append(partial(self.silence, silence))
+            return
+        number, scope = self.evaluator.triage.applied + 1, {"service": service_name(silence.service)}
+        starts_at, ends_at = EPOCH + silence.start, EPOCH + silence.end
+        mute = Mute(id=f"s-{number}", kind="silence", scope=scope, starts_at=starts_at, ends_at=ends_at, author="ada")
+        action = OperatorAction(kind="mute", by="ada", subject=mute.id, mute=mute)
+        self._notify(self.evaluator.act(RecordedAction(number=number, after=0, at=starts_at, action=action)))
+
+    def tick(self) -> None:
+        """Advance the evaluator's clock if the feed is silent."""
+        if self._snapshots is None and self._clock.now - self._entry_at > TICK_SECONDS:
+            self._notify(self.evaluator.tick(EPOCH + self._clock.now))
+
+    def has_open_incident(self, service: int) -> bool:
+        """Return whether an open incident names this service."""
+        return any(service in services for services in self._open.values())
+
+    def _notify(self, events: list[IncidentEvent]) -> None:
+        for event in events:
+            incident = event.incident
+            services = tuple(sorted(map(service_number, incident.services)))
+            self._open[incident.id] = services
+            if incident.state == "closed":
+                del self._open[incident.id]
+            states = {service_number(part.service): str(part.state) for part in incident.affected}
+            self.messages += [
+                Message(self._clock.now, KINDS[sent.notify], services, incident.id, sent.reason, states)
+                for sent in self._planner.plan(event)
+            ]
+
+
+class Collector:
+    """Turns batches into feed entries and confirmation requests. While it is stopped, the batches wait in spools."""
+
+    def __init__(self, config: Config, clock: VirtualClock, engine: Engine) -> None:
+        self._per_minute = config.collector.confirm_asks_per_minute
+        self._clock = clock
+        self._engine = engine
+        self._board: ConfirmationBoard | None = ConfirmationBoard(self._per_minute, 0)
+        self._spooled: list[Batch] = []
+        self._cursor = 0
+        self.listeners: list[Callable[[ConfirmationRequest], None]] = []
+
+    def stop(self) -> None:
+        """Refuse batches from now on."""
+        self._board = None
+
+    def start(self) -> None:
+        """Accept batches again, the spooled ones first."""
+        self._board = ConfirmationBoard(self._per_minute, int(self._clock.now * 1000))
+        spooled, self._spooled = self._spooled, []
+        for batch in spooled:
+            self.receive(batch)
+
+    def receive(self, batch: Batch) -> None:
+        """Pass a batch to the engine, and its confirmation requests to the canaries."""
+        if self._board is None:
+            self._spooled.append(batch)
+            return
+        self._cursor += 1
+        at = EPOCH + self._clock.now
+        entry = FeedEntry(
+            cursor=self._cursor,
+            received_at=at,
+            host=batch.host,
+            zone=batch.zone,
+            vantage=Vantage.CANARY,
+            readings=batch.readings,
+            unobserved=batch.unobserved,
+            health=(batch.health,) if batch.health else (),
+        )
+        self._engine.ingest(entry)
+        for request in self._board.create_requests(batch, at):
+            for listener in self.listeners:
+                self._clock.call_at(self._clock.now, listener, request)
