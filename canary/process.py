@@ -39,9 +39,10 @@ from canary.reporting.metrics import Metrics
 from canary.reporting.recorder import Recorder
 from canary.reporting.reporter import Reporter
 from canary.reporting.transport_setup import ResultTransport, Secret, build_result_transport, confirmation_sources
+from canary.schedule.check_retries import CheckRetries
 from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
+from canary.schedule.known_checks import KnownChecks
 from canary.schedule.plan import Host, cells, hosts
-from canary.schedule.rechecks import Rechecks
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner, serve_loopback
 from canary.worker import Worker
 
@@ -161,7 +162,8 @@ class Process:
             quarantine=Quarantine(config.extra_probes_per_second),
             confirmer=Confirmer(host.zone, cells(config), config.confirm_probes_per_minute),
             close_watch=CloseWatch(config.close_probes_per_second),
-            rechecks=_build_rechecks(config),
+            retries=CheckRetries(config),
+            known_checks=_build_known_checks(config, host),
             confirmation_sources=self._ports.confirmations(config, _secret(config, "collector_token_file")),
             transport=transport,
             reporter=reporter,
@@ -276,9 +278,8 @@ class Process:
             components.resolver.close()
 
 
-def _build_rechecks(config: CanaryConfig) -> Rechecks:
-    deadlines = {check.name: check.deadline_seconds or config.deadline_seconds for check in config.checks}
-    return Rechecks(deadlines, config.close_probes_per_second)
+def _build_known_checks(config: CanaryConfig, host: Host) -> KnownChecks:
+    return KnownChecks(config.checks, config.spool.dir / f"{host.name}.checks.json" if config.spool.dir else None)
 
 
 def _secret(config: CanaryConfig, setting: str) -> Secret:

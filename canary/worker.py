@@ -5,12 +5,14 @@ on). A *cell* is one recurring probe: a combination of endpoint, operation and c
 run of a cell.
 
 After a failure, three schedulers add probes. The *quarantine* repeats a table probe that failed on this host. The
-*close watch* repeats a table probe that failed in any zone. *Rechecks* repeat a failed check.
+*close watch* repeats a table probe that failed in any zone. *Retries* are the extra requests of a check.
 """
 
 import asyncio
+import contextlib
 import itertools
 import logging
+import math
 from collections.abc import Callable, Container, Coroutine
 from time import monotonic
 from typing import Any
@@ -20,11 +22,11 @@ from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.old_items import remove_old_items
 from canary.kinds.dynamodb.store import ProbedTable
 from canary.kinds.dynamodb.table_probes import TableProber
+from canary.kinds.retry_after import pause_seconds
 from canary.open_loop import OpenLoop
 from canary.reporting.recorder import ProbeResult
-from canary.schedule.extra_probes import CloseWatch, Confirmation
+from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import groups, phases
-from canary.schedule.rechecks import Rechecks
 from canary.schedule.schedule import Missed, Schedule, Tick
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Level, OperationClass
@@ -34,6 +36,8 @@ logger = logging.getLogger("canary")
 REFRESH_SECONDS = 10.0
 QUARANTINE_POLL_SECONDS = 0.25
 WATCH_POLL_SECONDS = 0.1
+TIMER_MARGIN_SECONDS = 0.001
+"""uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
 Spawn = Callable[[Coroutine[Any, Any, None]], object]
 
 
@@ -46,7 +50,8 @@ class Worker:
         self._checks = {check.name: check for check in components.config.checks}
         self._quarantine_wakeup = asyncio.Event()
         self._close_watch_wakeup = asyncio.Event()
-        self._recheck_wakeup = asyncio.Event()
+        self._retry_wakeup = asyncio.Event()
+        self._retry_wakeup_at = math.inf
         self._extra_number = itertools.count()
         self._prober_by_endpoint: dict[str, TableProber] = {}
         """The prober of each endpoint's table, added once the table has partition keys to probe."""
@@ -55,14 +60,10 @@ class Worker:
         """Run until cancelled. Checks start at once, and table probes once their partition keys are chosen."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._run_checks(group.create_task))
-            group.create_task(
-                self._run_extra_probes(self._components.rechecks, self._recheck_wakeup, group.create_task)
-            )
+            group.create_task(self._run_retries(group.create_task))
             for source in self._components.confirmation_sources:
                 group.create_task(source.run(lambda request: self._on_confirmation_request(group.create_task, request)))
-            group.create_task(
-                self._run_extra_probes(self._components.close_watch, self._close_watch_wakeup, group.create_task)
-            )
+            group.create_task(self._run_close_watch(group.create_task))
             group.create_task(self._run_quarantine())
             group.create_task(self._refresh())
             for probed_table in self._components.tables:
@@ -138,27 +139,56 @@ class Worker:
                     prober.start(probe)
             await asyncio.sleep(QUARANTINE_POLL_SECONDS)
 
-    async def _run_extra_probes(self, scheduler: CloseWatch | Rechecks, wakeup: asyncio.Event, spawn: Spawn) -> None:
-        """Start the extra probes that ``scheduler`` plans after a failure. While it has none, wait for ``wakeup``."""
+    async def _run_close_watch(self, spawn: Spawn) -> None:
+        """Start the close watch's extra probes, sleeping while it is empty."""
+        close_watch = self._components.close_watch
         while True:
-            if not len(scheduler):
-                wakeup.clear()
-                await wakeup.wait()
+            if not len(close_watch):
+                self._close_watch_wakeup.clear()
+                await self._close_watch_wakeup.wait()
             now = monotonic()
-            for confirmation in scheduler.due(now):
+            for confirmation in close_watch.due(now):
                 self._start_confirmation(spawn, confirmation, now)
             await asyncio.sleep(WATCH_POLL_SECONDS)
+
+    async def _run_retries(self, spawn: Spawn) -> None:
+        """Start the extra requests of checks when they are due, beginning with the first probes of new checks."""
+        retries, known_checks, clock = self._components.retries, self._components.known_checks, self._components.clock
+        retries.request_first_probes(known_checks.record_start(clock.wall()), monotonic())
+        try:
+            while True:
+                now = monotonic()
+                for confirmation in retries.due(now):
+                    self._start_confirmation(spawn, confirmation, now)
+                await self._sleep_until_retry(retries.next_due())
+        finally:
+            known_checks.record_stop(retries.idle_checks(), clock.wall())
+
+    async def _sleep_until_retry(self, at: float) -> None:
+        """Sleep until monotonic time ``at``, or until an earlier retry is scheduled."""
+        self._retry_wakeup_at = at
+        self._retry_wakeup.clear()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS):
+                await self._retry_wakeup.wait()
+
+    def _wake_for_earlier_retry(self) -> None:
+        if self._components.retries.next_due() < self._retry_wakeup_at:
+            self._retry_wakeup.set()
 
     def _on_confirmation_request(self, spawn: Spawn, request: ConfirmationRequest) -> None:
         """Handle a collector's report of a failure.
 
-        If another zone saw it, probe the same cell at once. If it concerns a table, also watch the cell closely for a
-        while.
+        If another zone saw it, probe the same cell at once, within a check's own rate limit. If it concerns a table,
+        also watch the cell closely for a while.
         """
         now, confirmer = monotonic(), self._components.confirmer
         prober = self._prober_by_endpoint.get(request.endpoint)
         confirmation = confirmer.accept(request, prober.keys if prober else (), now)
-        if confirmation is not None:
+        if confirmation is not None and confirmation.cell.operation is OperationClass.CHECK:
+            self._components.retries.request_confirmation(request.endpoint, confirmation.address, now)
+            self._wake_for_earlier_retry()
+        elif confirmation is not None:
             self._start_confirmation(spawn, confirmation, now)
         cell = confirmer.cell(request)
         if cell is not None and cell.operation is not OperationClass.CHECK:
@@ -181,6 +211,7 @@ class Worker:
             logger.exception("check %s failed by our own fault", tick.cell)
             if level is Level.ATTEMPT:
                 self._components.recorder.unobserved(tick.cell, tick.intended, "canary_fault")
+        self._wake_for_earlier_retry()
 
     async def _run_check(self, tick: Tick, level: Level, address: str | None) -> None:
         components, check = self._components, self._checks[tick.cell.endpoint]
@@ -198,7 +229,21 @@ class Worker:
             level=level,
             request_summary=check.request_summary,
         )
-        if components.recorder.record(result):
-            components.rechecks.record_result(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())
-            if len(components.rechecks):
-                self._recheck_wakeup.set()
+        self._update_retries(result, address, is_counted=components.recorder.record(result))
+
+    def _update_retries(self, result: ProbeResult, aimed_at: str | None, *, is_counted: bool) -> None:
+        retries, name, trace, now = self._components.retries, result.cell.endpoint, result.trace, monotonic()
+        if pause := pause_seconds(trace.status, trace.headers, self._components.clock.wall(now)):
+            retries.pause(name, now + pause)
+        if is_counted:
+            retries.record_result(
+                name,
+                trace.address,
+                is_bad=result.verdict.outcome.is_bad,
+                started=result.intended,
+                ended=now,
+                is_planned=result.level is Level.ATTEMPT,
+                aimed_at=aimed_at,
+            )
+        elif result.level is Level.CONFIRM:
+            retries.record_no_result(name, aimed_at, now)

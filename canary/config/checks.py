@@ -5,6 +5,7 @@
 
 import ipaddress
 import re
+from abc import abstractmethod
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
@@ -72,6 +73,16 @@ class Check(BaseModel):
     deadline_seconds: float | None = Field(
         None, gt=0, description="timeout of an attempt; none: canary.deadline_seconds"
     )
+    retries: int | None = Field(
+        None,
+        ge=0,
+        description="most extra requests for each planned probe; none: 2 if the check may write, else only the rate limit",
+    )
+
+    @property
+    def may_write(self) -> bool:
+        """True if a probe may change something, so that it must not be repeated freely."""
+        return False
 
     @property
     def connection(self) -> Literal["fresh", "pooled"]:
@@ -100,6 +111,11 @@ class AddressedCheck(Check):
     def address_count(self) -> int:
         """The number of configured addresses, or 1 if there are none."""
         return len(self.addresses) or 1
+
+    @property
+    @abstractmethod
+    def host_and_port(self) -> tuple[str, int]:
+        """The host name and port of the target."""
 
 
 _QUERY_SAFE = "/%:@!$&'()*+,;=-._~?"
@@ -148,6 +164,18 @@ class HttpCheck(AddressedCheck):
     expect_body_pattern: Pattern | None = Field(None, description="regular expression that the body must match")
     version_header: HeaderName | None = Field(None, description="the response header that names the version")
     max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
+    excerpt: bool = Field(True, description="quote the start of a text or JSON response that has an unexpected status")
+
+    @property
+    def may_write(self) -> bool:
+        """True for every method but GET."""
+        return self.method != "GET"
+
+    @property
+    def host_and_port(self) -> tuple[str, int]:
+        """The host name and port of the URL."""
+        target = parse_target(self.url)
+        return target.host, target.port
 
     @property
     def connection(self) -> Literal["fresh", "pooled"]:
@@ -194,6 +222,11 @@ class TcpCheck(AddressedCheck):
     )
 
     @property
+    def host_and_port(self) -> tuple[str, int]:
+        """The ``host`` and ``port`` settings."""
+        return self.host, self.port
+
+    @property
     def request_summary(self) -> str:
         """The protocol, host and port."""
         return f"TCP {self.host}:{self.port}"
@@ -212,6 +245,11 @@ class TlsCheck(AddressedCheck):
         ge=0,
         description="open a ticket when the certificate has fewer days left; none: 14, or a sixth of its validity if less",
     )
+
+    @property
+    def host_and_port(self) -> tuple[str, int]:
+        """The ``host`` and ``port`` settings."""
+        return self.host, self.port
 
     @property
     def request_summary(self) -> str:
@@ -250,6 +288,11 @@ class PythonCheck(Check):
     kind: Literal["python"]
     probe: str = Field(min_length=1, max_length=100, description="name of the entry point")
     options: dict[str, JsonValue] = Field({}, description="options passed to the function")
+
+    @property
+    def may_write(self) -> bool:
+        """True, since a function can do anything."""
+        return True
 
 
 AnyCheck = Annotated[HttpCheck | TcpCheck | TlsCheck | DnsCheck | PythonCheck, Field(discriminator="kind")]

@@ -28,8 +28,9 @@ from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck, TcpCheck, TlsCheck, parse_target
+from canary.kinds.excerpt import response_excerpt
 from canary.kinds.expectations import dns_problem, http_problem, min_days_left
-from canary.kinds.logins import secret_headers
+from canary.kinds.logins import secret_headers, secret_values
 from canary.kinds.python import GROUP, Probe, ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from fivenines_core.wire.observation import Connection, Phase
@@ -96,8 +97,12 @@ class CheckRunner:
         problem = http_problem(check, trace.status or 0, trace.headers, trace.body)
         if problem is None:
             return trace, SUCCESS
-        phase = Phase.HTTP if problem[0] in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
-        return trace, failed(problem[0], phase, problem[1])
+        reason, detail = problem
+        if reason == "unexpected_status" and check.excerpt:
+            excerpt = response_excerpt(check, secret_values(check), trace.headers, trace.body)
+            detail += f': "{excerpt}"' if excerpt else ""
+        phase = Phase.HTTP if reason in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
+        return trace, failed(reason, phase, detail)
 
     async def refresh(self, seconds: float) -> None:
         """Re-resolve the addresses of pooled checks, so that a service that moves is not probed at its old address."""

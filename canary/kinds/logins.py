@@ -18,3 +18,9 @@ def secret_headers(check: HttpCheck) -> dict[str, str]:
     except (OSError, ValueError) as error:
         raise ValueError(f"the login of the check {check.name}: {error}") from error
     return headers
+
+
+def secret_values(check: HttpCheck) -> list[str]:
+    """Return the secrets that the check sends, as they are on the wire and in their files."""
+    password = [read_secret(check.password_file)] if check.password_file else []
+    return [*secret_headers(check).values(), *password]

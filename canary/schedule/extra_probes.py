@@ -21,6 +21,7 @@ import msgspec
 
 from canary.schedule.plan import Cell, PartitionKey
 from fivenines_core.wire.confirmation import ConfirmationRequest
+from fivenines_core.wire.observation import OperationClass
 
 QUARANTINE_GAP_SECONDS = 0.5
 RECOVERY_SECONDS = 10.0
@@ -142,7 +143,10 @@ class Confirmation(msgspec.Struct, frozen=True):
 
 
 class Confirmer:
-    """Selects the confirmation requests that one host acts on, at most ``per_minute`` a minute."""
+    """Selects the confirmation requests that one host acts on, at most ``per_minute`` a minute for tables.
+
+    Checks do not share that budget, or many failing ones would use it up for the next. Each has its own rate limit.
+    """
 
     def __init__(self, zone: str, cells: Iterable[Cell], per_minute: int) -> None:
         self._zone = zone
@@ -164,7 +168,8 @@ class Confirmer:
         self.counts[skip_reason or "looked"] += 1
         if skip_reason is not None or cell is None:
             return None
-        self._accepted_times.append(at)
+        if cell.operation is not OperationClass.CHECK:
+            self._accepted_times.append(at)
         self._probed_at[cell] = at
         key = next((key for key in keys if request.partition is not None and key.partition == request.partition), None)
         return Confirmation(cell, key, request.address)
@@ -178,6 +183,8 @@ class Confirmer:
             return "unknown_cell"
         if at - self._probed_at.get(cell, float("-inf")) < DUPLICATE_SECONDS:
             return "twice"
+        if cell.operation is OperationClass.CHECK and self._per_minute:
+            return None
         return "budget" if len(self._accepted_times) >= self._per_minute else None
 
 

@@ -160,6 +160,11 @@ class RetryPolicy:
         self._is_rotating = False
         """True if the host name resolves to several addresses, which then share the planned probes."""
 
+    @property
+    def is_idle(self) -> bool:
+        """True if no address is failing or recovering, and no extra request is waiting."""
+        return not self._outages and not self._requests
+
     def record_result(
         self,
         address: str | None,
@@ -229,6 +234,9 @@ class RetryPolicy:
 
     def _record_planned(self, address: str | None) -> None:
         self._retries_left = self._retries
+        for known in (address, None):
+            if known in self._requests and self._requests[known].trigger is Trigger.NEW_CHECK:
+                del self._requests[known]
         if address is not None and self._settings.address_count == 1:
             self._is_rotating = self._planned_address not in (None, address)
             self._planned_address = address

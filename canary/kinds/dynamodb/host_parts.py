@@ -20,9 +20,10 @@ from canary.reporting.metrics import Metrics
 from canary.reporting.recorder import Recorder
 from canary.reporting.reporter import Reporter
 from canary.reporting.transport_setup import ResultTransport
+from canary.schedule.check_retries import CheckRetries
 from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
+from canary.schedule.known_checks import KnownChecks
 from canary.schedule.plan import Host
-from canary.schedule.rechecks import Rechecks
 from canary.self_check.selfcheck import SelfCheckRunner
 
 
@@ -39,7 +40,8 @@ class HostComponents:
     * ``confirmation_sources``: receive the collectors' requests to repeat a probe that failed in another zone.
     * ``confirmer``: decides which of those requests to act on.
     * ``close_watch``: schedules frequent table probes for about a minute after a failure in any zone.
-    * ``rechecks``: schedules repeats of failed generic checks (HTTP, TCP and so on).
+    * ``retries``: schedules the extra requests of generic checks (HTTP, TCP and so on).
+    * ``known_checks``: remembers the checks between runs, to tell which are new or changed.
     * ``transport``: the queue of unsent results and the connections to the collectors.
     * ``reporter``: sends the counted results through ``transport``.
     * ``selfcheck``: tests this host's own network and clock, to decide if its results can be trusted.
@@ -60,7 +62,8 @@ class HostComponents:
     quarantine: Quarantine
     confirmer: Confirmer
     close_watch: CloseWatch
-    rechecks: Rechecks
+    retries: CheckRetries
+    known_checks: KnownChecks
     confirmation_sources: Sequence[ConfirmationSource]
     transport: ResultTransport
     reporter: Reporter

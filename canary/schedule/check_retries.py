@@ -1,0 +1,186 @@
+"""Schedule the extra requests of all checks on one canary host (pure).
+
+Each check has its own :class:`~canary.schedule.retry_policy.RetryPolicy`. This module finds the next one that is due,
+and passes a first failure on to related checks: those at the same address and port, and those of needed services.
+Times are monotonic seconds.
+"""
+
+import heapq
+import math
+from collections.abc import Iterable
+
+from canary.client.pooled_attempt import format_address
+from canary.config import CanaryConfig
+from canary.config.checks import AddressedCheck, AnyCheck
+from canary.schedule.extra_probes import Confirmation
+from canary.schedule.plan import cells
+from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, Trigger
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.page_after import possible_waits
+from fivenines_core.wire.observation import OperationClass
+
+FIRST_PROBES_PER_SECOND = 50.0
+SOON_SECONDS = 2.0
+"""A new check needs no extra probe if its first planned one is at most this much later."""
+NEIGHBOR_GAP_SECONDS = 1.0
+"""The checks at one address are notified at most this often, since thousands of them may fail together."""
+DEFAULT_OBJECTIVE = 0.9999
+"""The objective assumed for a service that the inventory does not list."""
+
+
+def retry_settings(check: AnyCheck, config: CanaryConfig) -> RetrySettings:
+    """Return the settings of a check's retry policy."""
+    name = check.service or check.name
+    service = config.inventory.services.get(name) or MonitoredService(name=name, objective=DEFAULT_OBJECTIVE)
+    return RetrySettings(
+        interval_seconds=check.cadence_seconds or config.cadence_seconds,
+        waits=possible_waits(service),
+        address_count=check.address_count,
+        may_write=check.may_write,
+        retries=check.retries,
+        is_enabled=config.close_probes_per_second > 0,
+    )
+
+
+def _configured_addresses(check: AnyCheck) -> list[str]:
+    if not isinstance(check, AddressedCheck):
+        return []
+    return [format_address(ip, check.host_and_port[1]) for ip in check.addresses]
+
+
+class _AddressBook:
+    """Tracks which checks share an address: by their configuration, or by the addresses they last connected to."""
+
+    def __init__(self, checks: Iterable[AnyCheck]) -> None:
+        self._checks_at: dict[str, set[str]] = {}
+        self._notified_at: dict[str, float] = {}
+        self._configured: dict[str, list[str]] = {}
+        self._resolved: dict[str, list[str]] = {}
+        for check in checks:
+            if isinstance(check, AddressedCheck):
+                self._configured[check.name] = _configured_addresses(check) or [format_address(*check.host_and_port)]
+                for address in self._configured[check.name]:
+                    self._checks_at.setdefault(address, set()).add(check.name)
+
+    def record(self, name: str, address: str) -> None:
+        """Record that a check used ``address``."""
+        if name in self._checks_at.get(address, ()):
+            return
+        self._checks_at.setdefault(address, set()).add(name)
+        resolved = self._resolved.setdefault(name, [])
+        resolved.append(address)
+        if len(resolved) > MAX_RESOLVED_ADDRESSES:
+            oldest = resolved.pop(0)
+            self._checks_at[oldest].discard(name)
+            if not self._checks_at[oldest]:
+                del self._checks_at[oldest]
+                self._notified_at.pop(oldest, None)
+
+    def neighbors_to_notify(self, name: str, address: str | None, at: float) -> set[str]:
+        """Return the other checks at the address or host name at which a check has just failed."""
+        configured = self._configured.get(name, [])
+        shared = {*(configured if len(configured) == 1 else ()), *([address] if address else ())}
+        neighbors: set[str] = set()
+        for key in shared:
+            if at - self._notified_at.get(key, -math.inf) >= NEIGHBOR_GAP_SECONDS:
+                self._notified_at[key] = at
+                neighbors |= self._checks_at[key]
+        return neighbors - {name}
+
+
+class CheckRetries:
+    """The retry policies of one host's checks, by check name."""
+
+    def __init__(self, config: CanaryConfig) -> None:
+        self._config = config
+        self._checks = {check.name: check for check in config.checks}
+        self._cells = {cell.endpoint: cell for cell in cells(config) if cell.operation is OperationClass.CHECK}
+        self._policies = {check.name: RetryPolicy(retry_settings(check, config)) for check in config.checks}
+        self._checks_of_service: dict[str, list[str]] = {}
+        for check in config.checks:
+            self._checks_of_service.setdefault(check.service or check.name, []).append(check.name)
+        self._address_book = _AddressBook(config.checks)
+        self._queue: list[tuple[float, str]] = []
+        self._queued_at: dict[str, float] = {}
+        """The time of each check's valid entry in the queue. Entries with another time are skipped."""
+
+    def record_result(
+        self,
+        name: str,
+        address: str | None,
+        *,
+        is_bad: bool,
+        started: float,
+        ended: float,
+        is_planned: bool,
+        aimed_at: str | None = None,
+    ) -> None:
+        """Record the result of any probe of a check. ``aimed_at`` is the address that ``due`` named."""
+        if address is not None:
+            self._address_book.record(name, address)
+        is_first_failure = self._policies[name].record_result(
+            address, is_bad=is_bad, started=started, ended=ended, is_planned=is_planned, aimed_at=aimed_at
+        )
+        self._enqueue(name)
+        if is_first_failure:
+            self._request_related(name, address, ended)
+
+    def record_no_result(self, name: str, aimed_at: str | None, at: float) -> None:
+        """Record that an extra request gave no result, through the canary's own fault."""
+        self._policies[name].record_no_result(aimed_at, at)
+        self._enqueue(name)
+
+    def pause(self, name: str, until: float) -> None:
+        """Send no extra request for a check before ``until``."""
+        self._policies[name].pause(until)
+
+    def request_confirmation(self, name: str, address: str | None, at: float) -> None:
+        """Probe a check that has failed for another location, if its limits allow that."""
+        self._request(name, Trigger.OTHER_LOCATION, address, at)
+
+    def request_first_probes(self, names: Iterable[str], at: float) -> None:
+        """Probe these checks once at each configured address, in this order and at a limited rate."""
+        delay = 0.0
+        for name in names:
+            check = self._checks[name]
+            if (check.cadence_seconds or self._config.cadence_seconds) > delay + SOON_SECONDS:
+                for address in _configured_addresses(check) or (None,):
+                    self._request(name, Trigger.NEW_CHECK, address, at + delay)
+                    delay += 1 / FIRST_PROBES_PER_SECOND
+
+    def idle_checks(self) -> set[str]:
+        """Return the checks that are not failing, recovering or waiting for an extra request."""
+        return {name for name, policy in self._policies.items() if policy.is_idle}
+
+    def next_due(self) -> float:
+        """Return the time at which ``due`` should be called next; infinite if no request is wanted."""
+        return self._queue[0][0] if self._queue else math.inf
+
+    def due(self, at: float) -> tuple[Confirmation, ...]:
+        """Return the extra requests to start now."""
+        probes: list[Confirmation] = []
+        while self._queue and self._queue[0][0] <= at:
+            queued_at, name = heapq.heappop(self._queue)
+            if self._queued_at.get(name) == queued_at:
+                del self._queued_at[name]
+                probes += [Confirmation(self._cells[name], None, address) for address in self._policies[name].due(at)]
+                self._enqueue(name)
+        return tuple(probes)
+
+    def _request_related(self, name: str, address: str | None, at: float) -> None:
+        neighbors = self._address_book.neighbors_to_notify(name, address, at)
+        for neighbor in neighbors:
+            self._request(neighbor, Trigger.RELATED_CHECK, address, at)
+        for service in self._config.inventory.needed_by(self._checks[name].service or name):
+            for needed in self._checks_of_service.get(service, ()):
+                self._request(needed, Trigger.RELATED_CHECK, None, at)
+
+    def _request(self, name: str, trigger: Trigger, address: str | None, at: float) -> None:
+        self._policies[name].request(trigger, address, at)
+        self._enqueue(name)
+
+    def _enqueue(self, name: str) -> None:
+        policy = self._policies[name]
+        if not policy.is_idle and (due_at := policy.next_due()) < self._queued_at.get(name, math.inf):
+            self._queued_at[name] = due_at
+            heapq.heappush(self._queue, (due_at, name))
