@@ -45,6 +45,7 @@ def retry_times(failing_before: int) -> list[float]:
     return times
 
 
+@pytest.mark.slow
 def test_a_thousand_failing_services_do_not_delay_the_retries_of_another() -> None:
     assert retry_times(1000) == retry_times(0) != []
 
