@@ -162,10 +162,10 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     names, checks, endpoints = dict.fromkeys(used_names, 1), [], []
     for service, definition in services.items():
         if definition.dynamodb:
-            name = _unique_name(service, names)
+            name = unique_name(service, names)
             endpoints.append(_dynamodb_endpoint(definition, definition.dynamodb) | {"name": name, "service": service})
         for check in definition.all_checks:
-            name = _unique_name(_check_name(service, check), names)
+            name = unique_name(check_name(service, check), names)
             checks.append(
                 check.model_dump(mode="json")
                 | {"name": name, "service": service}
@@ -242,7 +242,7 @@ def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
     ]
 
 
-def _check_name(service: str, check: AnyCheck) -> str:
+def check_name(service: str, check: AnyCheck) -> str:
     """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``."""
     if check.name != UNNAMED:
         return check.name
@@ -256,7 +256,7 @@ def _check_name(service: str, check: AnyCheck) -> str:
     return f"{service}-{suffix}"[:_NAME_LENGTH] if suffix else service[:_NAME_LENGTH]
 
 
-def _unique_name(name: str, used_names: dict[str, int]) -> str:
+def unique_name(name: str, used_names: dict[str, int]) -> str:
     """Reserve and return ``name``, or ``name-2`` and so on; ``used_names`` maps each name to its last number."""
     candidate = name
     while candidate in used_names:

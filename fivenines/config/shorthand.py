@@ -47,7 +47,7 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
         settings = merge_settings({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
         if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
             values = values | {"cfa": cfa | {"report": {}}}
-    expanded: dict[str, Any] = merge_settings(_alert_settings(watched), merge_settings(values, settings))
+    expanded: dict[str, Any] = _override(merge_settings(values, settings), _alert_settings(watched))
     return expanded
 
 
@@ -64,6 +64,15 @@ def _alert_settings(watched: Watched) -> dict[str, Any]:
     alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service})
     objectives = _without_empty({"default": watched.defaults.objective})
     return _without_empty({"cfa": _without_empty({"alerts": alerts, "objectives": objectives})})
+
+
+def _override(values: Any, overrides: Any) -> Any:
+    """Replace values recursively. A malformed section is left as it is, for validation to report."""
+    if not isinstance(overrides, dict):
+        return overrides
+    if not isinstance(values, dict):
+        return values
+    return values | {key: _override(values.get(key, {}), value) for key, value in overrides.items()}
 
 
 def _without_empty(settings: dict[str, Any]) -> dict[str, Any]:

@@ -13,13 +13,14 @@ from pathlib import Path
 from prometheus_client import disable_created_metrics
 
 from fivenines.config import Config
+from fivenines.config.check_names import check_settings, keep_check_names
 from fivenines.embedded import preflight, secrets
 from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.part import component_coroutine, configure_logging, tune_gc
 from fivenines.embedded.reloading import Reloader, ReloadRejected
-from fivenines.embedded.resolved import save
+from fivenines.embedded.resolved import save, saved_checks
 from fivenines.embedded.wiring import resolve_monitoring
 
 LOG_BYTES = 10_000_000
@@ -43,7 +44,7 @@ async def run_monitoring(reloader: Reloader) -> AsyncIterator[Config]:
     with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
         preflight.check_ports(monitoring_components(config))
         secrets.ensure(state_dir)
-        resolved = resolve_monitoring(config, state_dir)
+        resolved = resolve_monitoring(keep_check_names(config, saved_checks(state_dir)), state_dir)
         save(state_dir, config, resolved)
         log = log_file(state_dir)
         log.parent.mkdir(exist_ok=True)
@@ -52,15 +53,24 @@ async def run_monitoring(reloader: Reloader) -> AsyncIterator[Config]:
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
-        async with _MonitoringComponents().running(reloader):
+        async with _MonitoringComponents(config, resolved).running(reloader):
             yield resolved
 
 
 class _MonitoringComponents(ComponentTasks):
+    def __init__(self, given: Config, resolved: Config) -> None:
+        super().__init__()
+        self._current = self._previous = (given, resolved)
+        """The last two configurations that were applied. A rollback must restore the checks' names too."""
+
     def resolve(self, config: Config) -> Config:
         if not config.services:
             raise ReloadRejected("services is empty; to watch nothing, stop fivenines")
-        return resolve_monitoring(config, config.state_dir.resolve())
+        for given, resolved in (self._current, self._previous):
+            if config is given:
+                return resolved
+        named = keep_check_names(config, check_settings(self._current[1]))
+        return resolve_monitoring(named, config.state_dir.resolve())
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         probes = (
@@ -69,6 +79,8 @@ class _MonitoringComponents(ComponentTasks):
         return tuple(component for component in monitoring_components(config) if probes or component.kind != "canary")
 
     def save(self, given: Config, resolved: Config) -> None:
+        if given is not self._current[0]:
+            self._previous, self._current = self._current, (given, resolved)
         save(resolved.state_dir, given, resolved)
 
     async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:

@@ -73,6 +73,10 @@ class ComponentRunner(ABC):
     async def stop(self, component: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
 
+    def problems(self, old: Config, new: Config) -> list[str]:  # noqa: ARG002 -- for subclasses
+        """Return this runner's own reasons to reject the change from ``old`` to ``new``."""
+        return []
+
     def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single component saves nothing
         """Save the user's and the resolved configuration for other processes to read."""
 
@@ -184,6 +188,7 @@ class Reloader:
         )
         problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
+        problems += runner.problems(old, new)
         if problems:
             raise ReloadRejected("\n".join(problems))
         sections = {

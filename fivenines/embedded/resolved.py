@@ -3,11 +3,13 @@
 It is kept in the state directory, where child processes and other commands read it to find addresses and secrets.
 """
 
+import json
 import os
 import tempfile
 from pathlib import Path
 
 from fivenines.config import Config, load
+from fivenines.config.check_names import Settings
 from fivenines.config.shorthand import Watched
 
 RESOLVED, GIVEN = "resolved.json", "given.json"
@@ -42,6 +44,15 @@ def read_resolved(config: Config) -> Config:
     except (FileNotFoundError, PermissionError):  # missing, or owned by another user
         return config
     return load(config.state_dir / RESOLVED) if same else config
+
+
+def saved_checks(state_dir: Path) -> list[Settings]:
+    """Return the checks that last ran with this state directory, in any version; none if they cannot be read."""
+    try:
+        checks = json.loads((state_dir / RESOLVED).read_bytes())["canary"]["checks"]
+        return [check for check in checks if isinstance(check["name"], str)]
+    except (OSError, ValueError, KeyError, TypeError):
+        return []
 
 
 def _serialize(config: Config) -> str:

@@ -5,6 +5,7 @@ import asyncio
 from prometheus_client import disable_created_metrics
 
 from fivenines.config import Config
+from fivenines.config.check_names import renamed_check_problems
 from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.part import component_coroutine, run, run_until_stopped, tune_gc
@@ -17,11 +18,15 @@ class _SingleComponent(ComponentTasks):
     def __init__(self, kind: str, zone: str | None, region: str | None) -> None:
         super().__init__()
         self.name = "-".join(filter(None, (kind, region, zone)))
-        self._region = region
+        self._kind, self._region = kind, region
         self._default_spec = ComponentSpec(self.name, kind, zone, "", 0)
 
     def resolve(self, config: Config) -> Config:
         return config
+
+    def problems(self, old: Config, new: Config) -> list[str]:
+        # Components on different machines share only the file, so here the file alone must decide the checks' names.
+        return renamed_check_problems(old, new) if self._kind in ("canary", "cfa") else []
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         return (

@@ -1,0 +1,96 @@
+"""Keep the names of a service's checks when other checks are added, removed or reordered (pure).
+
+A check's name is its id: it names stored series and open incidents. Checks that derive the same name are numbered by
+position (``shop``, ``shop-2``), so removing the first would give its name and history to the second. This module
+matches the checks to those of the previous configuration instead.
+"""
+
+import json
+import re
+from collections import defaultdict, deque
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from typing import Any
+
+from fivenines.config import Config
+from fivenines.config.services import check_name, unique_name
+
+Settings = Mapping[str, Any]
+"""An entry of ``canary.checks`` as JSON values."""
+
+_REQUEST_KEYS = ("kind", "method", "url", "body", "host", "port", "send", "query", "type", "probe")
+_MATCH_KEYS: tuple[Callable[[Settings], Hashable], ...] = (
+    lambda check: json.dumps({**check, "name": None}, sort_keys=True),
+    lambda check: tuple(check.get(key) for key in _REQUEST_KEYS),
+    lambda _: None,
+)
+"""Ways to recognize a check, best first: it is unchanged, it sends the same request, or it is left over (edited)."""
+
+
+def check_settings(config: Config) -> list[Settings]:
+    """Return the checks of ``config`` in the form in which they are saved."""
+    return [check.model_dump(mode="json") for check in config.canary.checks]
+
+
+def keep_check_names(config: Config, previous: Sequence[Settings]) -> Config:
+    """Return ``config`` with each check of ``services`` under the name that it had in ``previous``."""
+    if not (names := _changed_names(config, previous)):
+        return config
+    checks = tuple(
+        check.model_copy(update={"name": names[check.name]}) if check.name in names else check
+        for check in config.canary.checks
+    )
+    return config.model_copy(update={"canary": config.canary.model_copy(update={"checks": checks})}).with_inventory()
+
+
+def renamed_check_problems(old: Config, new: Config) -> list[str]:
+    """Return an error message for each check of ``old`` that has another name in ``new``."""
+    known = {check.name for check in old.canary.checks}
+    return [
+        f"the check {old_name} would be called {name} and lose its history; give it 'name: {old_name}'"
+        for name, old_name in _changed_names(new, check_settings(old)).items()
+        if old_name in known
+    ]
+
+
+def _changed_names(config: Config, previous: Sequence[Settings]) -> dict[str, str]:
+    """Map the present name of each check that needs another one to that name."""
+    stems = _stems_of_generated_names(config)
+    reserved = {target.name for target in config.canary.checks} | {target.name for target in config.canary.endpoints}
+    reserved -= stems.keys()
+    checks = [check.model_dump(mode="json") for check in config.canary.checks if check.name in stems]
+    names = _match(checks, stems, [check for check in previous if check["name"] not in reserved])
+    used = dict.fromkeys((*reserved, *names.values()), 1)
+    displaced = [name for name in stems if name not in names and name in used]
+    used |= dict.fromkeys((name for name in stems if name not in names), 1)
+    names |= {name: unique_name(stems[name], used) for name in displaced}
+    return {name: kept for name, kept in names.items() if name != kept}
+
+
+def _stems_of_generated_names(config: Config) -> dict[str, str]:
+    """Map each name that the user did not choose to its stem, such as ``shop-2`` to ``shop``."""
+    written = [(service, check) for service, definition in config.services.items() for check in definition.all_checks]
+    expanded = config.canary.checks[len(config.canary.checks) - len(written) :]  # they follow the explicit entries
+    return {
+        check.name: check_name(service, shorthand)
+        for (service, shorthand), check in zip(written, expanded, strict=True)
+        if check.name != shorthand.name
+    }
+
+
+def _match(checks: Sequence[Settings], stems: Mapping[str, str], previous: Sequence[Settings]) -> dict[str, str]:
+    """Map the names of ``checks`` to those of their predecessors, which have the same service and stem."""
+    names: dict[str, str] = {}
+    for match_key in _MATCH_KEYS:
+        taken = set(names.values())
+        candidates: dict[Hashable, deque[str]] = defaultdict(deque)
+        for old in (check for check in previous if check["name"] not in taken):
+            for stem in {old["name"], re.sub(r"-\d+$", "", old["name"])}:  # the number may be part of the path
+                candidates[old.get("service"), stem, match_key(old)].append(old["name"])
+        for check in (check for check in checks if check["name"] not in names):
+            queue = candidates[check["service"], stems[check["name"]], match_key(check)]
+            while queue and queue[0] in taken:
+                queue.popleft()
+            if queue:
+                names[check["name"]] = queue[0]
+                taken.add(queue[0])
+    return names

@@ -1,0 +1,143 @@
+"""The inventory: what it is built from, and that it reaches the canaries and the alarm engine."""
+
+from pathlib import Path
+
+import pytest
+
+from fivenines.commands.backtest_policy import apply_policy
+from fivenines.config import Config, ConfigError, json_schema, load, parse
+from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
+from fivenines.embedded.reload_socket import ReloadRequest
+from fivenines.embedded.reloading import ComponentRunner, Reloader
+from fivenines.embedded.resolved import read_resolved, save
+from fivenines.embedded.wiring import resolve_monitoring
+
+FILE = """
+defaults: {objective: 99.9 %, every: "30", within: 10s, page_after: 2m, remind: 4h, ca_file: all.pem}
+services:
+  shop:
+    url: https://shop.example/
+    checks: [{get: "https://shop.example/a", every: 5s, within: 1s, ca_file: a.pem}]
+    zones: [10.0.0.1, 10.0.0.2]
+    every: 10s
+    ca_file: shop.pem
+    objective: 99.99
+    needs: [db, old]
+    page_after: 0
+    quorum: 1
+    remind: off
+  db: tls://db.example
+  carts: {dynamodb: "https://dynamodb.eu-west-1.amazonaws.com"}
+  counted: {counters: {scrape: "http://10.0.1.5:9090/metrics", total: requests_total, bad: 'code="500"'}}
+canary:
+  zones: [a, b, c]
+  checks:
+    - {kind: tcp, name: old, host: old.example, port: 1}
+    - {kind: tcp, name: port, service: older, host: old.example, port: 2, cadence_seconds: 60}
+cfa: {objectives: {default: 0.9999, tables: {older: 0.99}}}
+"""
+
+
+def test_a_check_overrides_its_service_which_overrides_the_defaults() -> None:
+    config = parse(FILE, "my.yaml")
+    shop, db = (config.cfa.inventory.services[name] for name in ("shop", "db"))
+    timing = [(check.interval_seconds, check.timeout_seconds) for check in (*shop.checks.values(), db.checks["db-tls"])]
+    assert timing == [(10, 10), (5, 1), (30, 10)]
+    assert [check.model_dump()["ca_file"].stem for check in config.canary.checks[2:]] == ["shop", "a", "all"]
+    assert (shop.objective, shop.page_after_seconds, shop.quorum, shop.remind_seconds) == (0.9999, 0, 1, 0)
+    assert (db.objective, db.page_after_seconds, db.quorum, db.remind_seconds) == (0.999, 120, None, 14_400)
+    assert shop.needs == ("db", "old")
+    assert shop.probes_per_second == pytest.approx(3 * 2 * (1 / 10 + 1 / 5))
+    assert (config.cfa.services["shop"], config.cfa.services["db"]) == (5, 30)
+
+
+def test_older_settings_and_services_without_checks_are_in_it() -> None:
+    services = parse(FILE, "my.yaml").canary.inventory.services
+    assert [name for name, service in services.items() if not service.checks] == ["carts", "counted"]
+    old, older = services["old"], services["older"]
+    assert (old.objective, old.page_after_seconds, old.checks["old"].interval_seconds) == (0.999, 120, 2)
+    assert (older.objective, older.checks["port"].interval_seconds) == (0.99, 60)
+
+
+def test_built_in_defaults() -> None:
+    shop = parse("services: {shop: 'http://shop.example/'}", "my.yaml").cfa.inventory.services["shop"]
+    assert (shop.objective, shop.page_after_seconds, shop.quorum, shop.remind_seconds) == (0.9999, None, None, 3600)
+    assert (shop.checks["shop"].interval_seconds, shop.checks["shop"].timeout_seconds) == (2, 2)
+
+
+def test_the_resolved_file_gives_the_same_inventory_without_containing_it(tmp_path: Path) -> None:
+    config = parse(f"{FILE}state_dir: {tmp_path}", "my.yaml")
+    save(tmp_path, config, resolve_monitoring(config, tmp_path))
+    saved = read_resolved(config)
+    assert not saved.services
+    assert saved.cfa.inventory == saved.canary.inventory == config.cfa.inventory
+    assert "inventory" not in saved.cfa.model_dump() | saved.canary.model_dump()
+    assert '"inventory"' not in str(json_schema()).replace("'", '"')
+
+
+def test_a_backtest_policy_changes_the_inventory() -> None:
+    policy = "objectives: {default: 99 %}\nalerts: {default: {page_after_seconds: 5m}}"
+    db = apply_policy(parse(FILE, "my.yaml").cfa, policy).inventory.services["db"]
+    assert (db.objective, db.page_after_seconds, list(db.checks)) == (0.99, 300, ["db-tls"])
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("  b: {url: 'http://b', needs: shpo}", "services.b.needs: there is no service 'shpo'; did you mean 'shop'?"),
+        ("  b: {url: 'http://b', needs: b}", "services.b.needs: b needs b, which is a cycle; remove"),
+        ("  b: {url: 'http://b', quorum: 2}", "services.b.quorum: there are not 2 locations"),
+        ("  b: {url: 'http://b', every: 0}", "services.b.every: write a duration longer than 0"),
+        ("  b: {url: 'http://b', page_after: -1}", "services.b.page_after: '-1' is negative"),
+        ("  b: {url: 'http://b', remind: true}", "services.b.remind: write a duration such as 30m or 4h, or off"),
+        ("  b: {url: b.example}", "services.b.url: 'b.example' cannot be asked"),
+        ("  b: {dynamodb: 'http://b', every: 5s}", "services.b: every applies to checks"),
+        ("defaults: {quorum: 2}", "defaults.quorum: there are not 2 locations"),
+        ("defaults: {needs: shop}", "defaults.needs: no such key"),
+        ("cfa: {alerts: {services: {x: {quorum: 1}}}}", "cfa.alerts.services.x: there is no service 'x'"),
+        ("cfa: {inventory: {}}", "cfa.inventory: fivenines derives this"),
+        ("canary: {inventory: {}}", "canary.inventory: fivenines derives this"),
+        ("cfa: 5\ndefaults: {remind: off}", "cfa: write keys and values"),
+    ],
+)
+def test_errors_name_the_file_the_line_and_a_remedy(line: str, message: str) -> None:
+    with pytest.raises(ConfigError) as raised:
+        parse(f"services:\n  shop: http://shop.example/\n{line}", "my.yaml")
+    assert str(raised.value).startswith(f"my.yaml:3: {message}")
+
+
+def test_a_cycle_is_shown_in_the_order_of_its_dependencies() -> None:
+    lines = [f"  {name}: {{url: 'http://x', needs: {needed}}}" for name, needed in ("ab", "bc", "ca")]
+    with pytest.raises(ConfigError, match="a needs b needs c needs a"):
+        parse("\n".join(["services:", *lines]), "my.yaml")
+
+
+class _RecordingRunner(ComponentRunner):
+    """Records the configuration with which each kind of component is started."""
+
+    def __init__(self, kinds: set[str]) -> None:
+        self.kinds = kinds
+        self.started: dict[str, Config] = {}
+
+    def resolve(self, config: Config) -> Config:
+        return config
+
+    def components(self, config: Config) -> tuple[ComponentSpec, ...]:
+        return tuple(component for component in monitoring_components(config) if component.kind in self.kinds)
+
+    async def start(self, component: ComponentSpec, config: Config, /) -> None:
+        self.started[component.kind] = config
+
+    async def stop(self, component: ComponentSpec) -> None:
+        self.started.pop(component.kind, None)
+
+
+@pytest.mark.parametrize("kinds", [{"canary"}, {"cfa"}, {"collector"}, {"canary", "cfa", "collector"}])
+async def test_a_reload_of_an_alert_setting_restarts_canary_and_engine(tmp_path: Path, kinds: set[str]) -> None:
+    path, runner = tmp_path / "my.yaml", _RecordingRunner(kinds)
+    path.write_text("services: {shop: 'http://shop.example/'}\n")
+    reloader = Reloader(load(path), path)
+    path.write_text(path.read_text() + "defaults: {page_after: 1m}\n")
+    await reloader._handle_request(runner, ReloadRequest())
+    assert runner.started.keys() == kinds - {"collector"}
+    assert all(config.canary.inventory.services["shop"].page_after_seconds == 60 for config in runner.started.values())
