@@ -6,7 +6,6 @@ from typing import Annotated, Any
 
 import typer
 
-from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck, parse_target
 from fivenines.commands.check_results import CheckResult, format_steps
 from fivenines.commands.options import FINDING, fail, load_config_or_exit
@@ -14,12 +13,17 @@ from fivenines.commands.probe_once import run_checks
 from fivenines.commands.progress import spinner
 from fivenines.commands.up import up
 from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, parse, read_config_text
-from fivenines.config.additions import Check, NotEditable, add_to_config
+from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_to_config
+from fivenines.config.defaults import Defaults
+from fivenines.config.durations import parse_seconds
+from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import candidate_urls, service_name_from_url
 from fivenines_core.wire.versions import header_text, version_text
 
 SCHEME_INDEPENDENT_REASONS = ("dns_", "certificate_")
 """Prefixes of failure reasons that switching between https and http would not fix."""
+TIMEOUT = "10s"
+"""The timeout of new checks, unless the file sets one. Healthy sites often exceed the built-in 2 s, but rarely this."""
 
 NotifyOption = Annotated[
     list[str] | None,
@@ -29,12 +33,26 @@ NotifyOption = Annotated[
         help="Where to send alerts: webhook:URL, slack:FILE (a file containing the webhook's URL), mailto:ADDRESS or alertmanager:URL. Repeatable.",
     ),
 ]
+PageAfterOption = Annotated[
+    str | None,
+    typer.Option(
+        "--page-after",
+        metavar="DURATION",
+        help="How long the service must be down before it pages, such as 2m. Default: follows from the objective.",
+    ),
+]
+ObjectiveOption = Annotated[
+    str | None,
+    typer.Option("--objective", metavar="PERCENT", help="The availability target, such as 99.9. Default: 99.99."),
+]
 
 
 def watch(
     urls: Annotated[list[str], typer.Argument(metavar="URL", help="URLs that show whether the service works.")],
     name: Annotated[str | None, typer.Option("--name", help="The service's name. Default: the host name.")] = None,
     notify: NotifyOption = None,
+    page_after: PageAfterOption = None,
+    objective: ObjectiveOption = None,
     version_header: Annotated[
         str | None,
         typer.Option(
@@ -61,8 +79,9 @@ def watch(
     loaded = load_config_or_exit(config) if config.exists() else Config()
     try:
         notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
+        options = _parse_service_options(page_after, objective)
         with spinner("waiting for the first answers"):
-            results = asyncio.run(_probe_urls(urls, loaded.canary))
+            results = asyncio.run(_probe_urls(urls, name, loaded))
     except ValueError as error:
         fail(f"fivenines watch: {error}")
     for result in results:
@@ -71,9 +90,43 @@ def watch(
             typer.echo(_describe_version(result, version_header))
     if not anyway and not all(result.passed for result in results):
         fail("Nothing is written. Correct it, or watch it as it is: --anyway", FINDING)
-    _update_config_file(config, _new_checks(results, name, loaded, version_header), notify_entries)
+    checks, services = _new_checks(results, name, loaded, version_header)
+    _update_config_file(config, checks, notify_entries, _service_settings(services, checks, options, loaded))
     if start:
         up(config)
+
+
+def _parse_service_options(page_after: str | None, objective: str | None) -> dict[str, str]:
+    """Return the options as settings of a service, with their units; raise ``ValueError`` if one is invalid."""
+    settings = {}
+    if objective is not None:
+        settings["objective"] = f"{parse_objective(objective) * 100:.12g} %"
+    if page_after is not None:
+        parse_seconds(page_after)
+        typed = page_after.strip()
+        settings["page_after"] = f"{typed}s" if typed[-1].isdigit() else typed
+    return settings
+
+
+def _configured_timeout(config: Config, service: str) -> float | None:
+    """Return the timeout that the file sets for a new check of ``service``, if any."""
+    within = config.services.get(service, Defaults()).within or config.defaults.within
+    return within or (config.canary.deadline_seconds if "deadline_seconds" in config.canary.model_fields_set else None)
+
+
+def _service_settings(
+    services: list[str], checks: dict[str, list[Check]], options: dict[str, str], config: Config
+) -> ServiceSettings:
+    """Return the settings to write on each service: the options, and the timeout if the service is new."""
+    settings = {}
+    for service in services:
+        if service in config.services:
+            settings[service] = options
+        elif service in checks:
+            settings[service] = options | ({} if _configured_timeout(config, service) else {"within": TIMEOUT})
+        elif options:
+            fail(f"Nothing is written: {service} is in canary.checks. Use cfa.alerts and cfa.objectives for it.")
+    return settings
 
 
 def _describe_version(result: CheckResult, header: str) -> str:
@@ -83,15 +136,23 @@ def _describe_version(result: CheckResult, header: str) -> str:
     return f"  no version: the answer has no header {header}, only {', '.join(sorted(headers))}"
 
 
-async def _probe_urls(urls: list[str], canary: CanaryConfig) -> list[CheckResult]:
-    return await asyncio.gather(*(_probe_candidates(candidate_urls(typed), canary) for typed in urls))
+async def _probe_urls(urls: list[str], name: str | None, config: Config) -> list[CheckResult]:
+    return await asyncio.gather(*(_probe_candidates(candidate_urls(typed), name, config) for typed in urls))
 
 
-async def _probe_candidates(urls: tuple[str, ...], canary: CanaryConfig) -> CheckResult:
+async def _probe_candidates(urls: tuple[str, ...], name: str | None, config: Config) -> CheckResult:
     """Return the result of the first URL at which a web server responds, or else that of the first URL."""
     results = []
     for url in urls:
-        results += await run_checks([HttpCheck(kind="http", name=service_name_from_url(url), url=url)], canary)
+        service = name or service_name_from_url(url)
+        check = HttpCheck(
+            kind="http",
+            name=service_name_from_url(url),
+            url=url,
+            deadline_seconds=_configured_timeout(config, service) or parse_seconds(TIMEOUT),
+            ca_file=config.services.get(service, Defaults()).ca_file or config.defaults.ca_file,
+        )
+        results += await run_checks([check], config.canary)
         if results[-1].trace.status is not None:
             return results[-1]
         if results[-1].verdict.reason.startswith(SCHEME_INDEPENDENT_REASONS):
@@ -118,39 +179,47 @@ def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
 
 def _new_checks(
     results: list[CheckResult], name: str | None, config: Config, version_header: str | None
-) -> dict[str, list[Check]]:
-    """Return checks for the URLs that are not monitored yet, grouped by service name."""
+) -> tuple[dict[str, list[Check]], list[str]]:
+    """Return checks for the URLs that are not monitored yet, by service name, and the services of all the URLs."""
     known = {
         parse_target(configured_check.url): configured_check
         for configured_check in config.canary.checks
         if isinstance(configured_check, HttpCheck) and configured_check.method == "GET"
     }
     by_service: dict[str, list[Check]] = {}
+    services = []
     for check in (result.check for result in results):
         assert isinstance(check, HttpCheck)
         existing = known.setdefault(parse_target(check.url), check)
         if existing is check:
-            entry: Check = {"get": check.url, "version_header": version_header} if version_header else check.url
-            by_service.setdefault(name or check.name, []).append(entry)
+            service = name or check.name
+            known[parse_target(check.url)] = check.model_copy(update={"service": service})
+            extras = {"version_header": version_header} if version_header else {}
+            if service in config.services and not _configured_timeout(config, service):
+                extras["within"] = TIMEOUT  # on the service, it would change the checks that are there already
+            by_service.setdefault(service, []).append({"get": check.url, **extras} if extras else check.url)
         else:
-            typer.echo(f"{check.url} is watched already, as {existing.service or existing.name}.")
+            service = existing.service or existing.name
+            typer.echo(f"{check.url} is watched already, as {service}.")
             if version_header and not existing.version_header:
                 typer.echo(
                     f"To read its version, write its check as {{get: {check.url}, version_header: {version_header}}}."
                 )
-    return by_service
+        services.append(service)
+    return by_service, services
 
 
-def _update_config_file(path: Path, services: dict[str, list[Check]], notify: list[dict[str, Any]]) -> None:
+def _update_config_file(
+    path: Path, services: dict[str, list[Check]], notify: list[dict[str, Any]], settings: ServiceSettings
+) -> None:
     """Add the services and notification entries to the file, provided that the result is a valid configuration."""
     try:
         text = read_config_text(path) if path.exists() else ""
-        result = add_to_config(text, services, notify)
+        result = add_to_config(text, services, notify, settings)
         parse(result, str(path))
     except NotEditable as error:
-        fail(
-            f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{add_to_config('', services, notify)}"
-        )
+        lines = add_to_config("", services, notify, settings)
+        fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{lines}")
     except ConfigError as error:
         fail(f"Nothing is written, because this would be wrong:\n{error}")
     if result == text:
@@ -159,6 +228,6 @@ def _update_config_file(path: Path, services: dict[str, list[Check]], notify: li
         path.write_bytes(result.encode())
     except OSError as error:
         fail(f"{path}: {error.strerror}. Name another file with --config")
-    typer.echo(
-        f"{path}: {'added' if text else 'written'}, {', '.join([*services, *(kind for entry in notify for kind in entry)])}."
-    )
+    changed = [f"{key} of {name}" for name, values in settings.items() if name not in services for key in values]
+    added = [*services, *changed, *(kind for entry in notify for kind in entry)]
+    typer.echo(f"{path}: {'added' if text else 'written'}, {', '.join(added)}.")

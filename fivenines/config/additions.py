@@ -1,7 +1,8 @@
 """Add service URLs and ``notify`` entries to the text of ``fivenines.yaml``, keeping its comments and layout (pure).
 
-``fivenines watch`` uses this. Text is only inserted, never replaced. The result is parsed again and must equal the old
-content plus the additions, so a file in an unsupported YAML style is rejected instead of damaged.
+``fivenines watch`` uses this. Text is only inserted, except for the value of a setting that is given again. The result
+is parsed again and must equal the old content plus the additions, so a file in an unsupported YAML style is rejected
+instead of damaged.
 """
 
 import textwrap
@@ -16,6 +17,8 @@ from fivenines_core.io.yaml_values import SchemaShape, values_of
 Check = str | dict[str, str]
 """A URL, or a mapping with the URL and its settings."""
 Services = Mapping[str, Sequence[Check]]
+ServiceSettings = Mapping[str, Mapping[str, str]]
+"""Settings such as ``within``, by service."""
 Notify = Sequence[Mapping[str, Any]]
 
 
@@ -30,12 +33,16 @@ class _IndentingDumper(yaml.SafeDumper):
         return super().increase_indent(flow, indentless=False)
 
 
-def add_to_config(text: str, services: Services, notify: Notify) -> str:
-    """Return ``text`` with the URLs and any new ``notify`` entries added; raise :class:`NotEditable` if unsafe."""
+def add_to_config(text: str, services: Services, notify: Notify, settings: ServiceSettings | None = None) -> str:
+    """Return ``text`` with the URLs, settings and new ``notify`` entries added, or raise :class:`NotEditable`."""
+    settings = {name: values for name, values in (settings or {}).items() if values}
     try:
         before = values_of(parse_document(text, "the file"), SchemaShape())
         notify = [entry for entry in notify if entry not in (before.get("notify") or [])]
-        expected, result = _expected_values(before, services, notify), text
+        expected, result = _expected_values(before, services, notify, settings), text
+        for name, values in settings.items():
+            for key, value in values.items():
+                result = _set_service_key(result, name, key, value)
         for name, urls in services.items():
             for url in urls:
                 result = _add_url(result, name, url)
@@ -49,29 +56,57 @@ def add_to_config(text: str, services: Services, notify: Notify) -> str:
     return result
 
 
-def _expected_values(before: dict[str, Any], services: Services, notify: Notify) -> dict[str, Any]:
+def _expected_values(
+    before: dict[str, Any], services: Services, notify: Notify, settings: ServiceSettings
+) -> dict[str, Any]:
     """Return the values that the edited file must have. ``before`` is not mutated: YAML aliases share objects."""
     expected = dict(before)
-    if services:
+    if services or settings:
         expected["services"] = dict(before.get("services") or {})
+    for name, values in settings.items():
+        service = expected["services"].get(name) or {}
+        expected["services"][name] = (service if isinstance(service, dict) else {"checks": service}) | dict(values)
     for name, urls in services.items():
         service = expected["services"].get(name) or []
         if isinstance(service, dict):
-            expected["services"][name] = service | {"checks": [*(service.get("checks") or []), *urls]}
+            expected["services"][name] = service | {"checks": [*_as_list(service.get("checks")), *urls]}
         else:
-            expected["services"][name] = [*([service] if isinstance(service, str) else service), *urls]
+            expected["services"][name] = [*_as_list(service), *urls]
     if notify:
         expected["notify"] = [*(before.get("notify") or []), *map(dict, notify)]
     return expected
 
 
+def _as_list(checks: Any) -> list[Any]:
+    return [checks] if isinstance(checks, str) else list(checks or [])
+
+
+def _set_service_key(text: str, name: str, key: str, value: str) -> str:
+    """Set one key of the service ``name``. A service written as a URL or a list becomes a mapping with ``checks``."""
+    service = _find_node(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
+    if old := _find_node(service, (key,)):
+        gap = " " if text[old.start_mark.index - 1] == ":" else ""
+        return f"{text[: old.start_mark.index]}{gap}{_dump([value], flow=True)[1:-1]}{text[old.end_mark.index :]}"
+    if isinstance(service, yaml.SequenceNode) and not service.flow_style:
+        start, newline = service.start_mark.index, "\r\n" if "\r\n" in text else "\n"
+        lines = (text[:start] + _dump({key: value}).strip(), "checks:", text[start:])
+        return f"{newline}{' ' * service.start_mark.column}".join(lines)
+    if isinstance(service, yaml.SequenceNode | yaml.ScalarNode) and service.value:
+        start, end = service.start_mark.index, service.end_mark.index
+        checks = text[start:end] if isinstance(service, yaml.SequenceNode) else _dump([service.value], flow=True)[1:-1]
+        text = f"{text[:start]}{{checks: {checks}}}{text[end:]}"
+    return _insert(text, ("services", name), {key: value})
+
+
 def _add_url(text: str, name: str, url: Check) -> str:
     """Add one URL or check to the service ``name``, whether the file has it as a URL, a list or a mapping."""
-    node = _find_node(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
-    if isinstance(node, yaml.ScalarNode) and node.value:  # a service written as "name: URL"
+    root = yaml.compose(text, Loader=yaml.SafeLoader)
+    is_mapping = isinstance(_find_node(root, ("services", name)), yaml.MappingNode)
+    path = ("services", name, "checks") if is_mapping else ("services", name)
+    node = _find_node(root, path)
+    if isinstance(node, yaml.ScalarNode) and node.value:  # a single URL
         start, end = node.start_mark.index, node.end_mark.index
         return f"{text[:start]}[{text[start:end]}, {_dump([url], flow=True)[1:]}{text[end:]}"
-    path = ("services", name, "checks") if isinstance(node, yaml.MappingNode) else ("services", name)
     return _insert(text, path, [url])
 
 

@@ -119,6 +119,8 @@ def test_nobody_there_is_a_finding_with_a_remedy(here: Path) -> None:
         (["--notify", "slack:nowhere"], "slack:FILE"),
         (["--notify", "webhook:home"], "http://"),
         (["--name", "my shop"], "letters"),
+        (["--page-after", "soon"], "not a duration"),
+        (["--objective", "100"], "99.9 %"),
     ],
 )
 def test_wrong_options_are_refused_with_what_would_be_right(here: Path, options: list[str], said: str) -> None:
@@ -134,5 +136,46 @@ def test_a_file_that_cannot_be_edited_gets_its_lines_printed(here: Path) -> None
         here.write_text("cfa: {}\n...\n")
         done = watch(shop.url(), "--name", "shop")
         assert done.exit_code == 2
-        assert f"services:\n  shop:\n    - {shop.url()}\n" in done.output
+        assert f"services:\n  shop:\n    within: 10s\n    checks:\n      - {shop.url()}\n" in done.output
     assert here.read_text() == "cfa: {}\n...\n"
+
+
+def test_a_new_service_gets_the_options_and_a_timeout_of_ten_seconds(here: Path) -> None:
+    with site() as shop:
+        done = watch(shop.url(), "--name", "shop", "--page-after", "30", "--objective", "99.9")
+    assert done.exit_code == 0, done.output
+    assert "objective: 99.9 %\n    page_after: 30s\n    within: 10s\n" in here.read_text()
+    service = load(here).cfa.inventory.services["shop"]
+    assert (service.objective, service.page_after_seconds, service.checks["shop"].timeout_seconds) == (0.999, 30, 10)
+
+
+@pytest.mark.parametrize(
+    ("before", "timeouts"),
+    [
+        ("services: {shop: 'http://a.example/a'}", [2, 10]),
+        ("services: {shop: {url: 'http://a.example/a', within: 3s}}", [3, 3]),
+        ("defaults: {within: 4s}", [4]),
+        ("canary: {deadline_seconds: 5}", [5]),
+    ],
+)
+def test_timeouts_in_the_file_stay(here: Path, before: str, timeouts: list[float]) -> None:
+    here.write_text(f"{before}\n")
+    with site() as shop:
+        done = watch(shop.url(), "--name", "shop")
+    assert done.exit_code == 0, done.output
+    assert [check.timeout_seconds for check in load(here).cfa.inventory.services["shop"].checks.values()] == timeouts
+
+
+@pytest.mark.parametrize(
+    "service",
+    ["URL", "['URL']", "\n    - URL", "\n    checks: URL", "{url: 'URL', page_after: 5s}", "\n    url: URL\n    page_after:"],
+)  # fmt: skip
+def test_options_change_a_service_that_is_watched_already(here: Path, service: str) -> None:
+    with site() as shop:
+        here.write_text(f"services:\n  shop: {service.replace('URL', shop.url('/?a=1,2'))}  # ours\n")
+        done = watch(shop.url("/?a=1,2"), "--page-after", "2m", "--objective", "99.95%")
+    assert done.exit_code == 0, done.output
+    (changed,) = load(here).cfa.inventory.services.values()
+    assert (changed.name, changed.page_after_seconds, changed.objective) == ("shop", 120, 0.9995)
+    assert watched(here) == [("shop", shop.url("/?a=1,2"))]
+    assert "# ours" in here.read_text()
