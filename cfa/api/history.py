@@ -94,7 +94,7 @@ class HistoryApi:
                 incidents[name].append(incident)
         for name in names:
             service_graph = build_graph(starts, points["tables", name], points["latency", name])
-            cached.graphs[name] = service_graph | {"incidents": incident_spans(incidents[name], starts.start)}
+            cached.graphs[name] = service_graph | {"incidents": incident_spans(incidents[name], name, starts.start)}
             await asyncio.sleep(0)
         cached.at = cached.at or time.monotonic()
 

@@ -220,7 +220,8 @@ class Api:
         status: dict[str, Any] = self._engine.evaluator.status(self._engine.now(), MAX_SCOPES_PER_KIND)
         self._metrics.status, self._metrics.refused = status, self.refused
         body = generate_latest(self._registry)
-        body += await render_in_chunks(matrix_metrics(status["matrix"]), service_metrics(self.services.board()))
+        blips = await self.services.blip_counts()
+        body += await render_in_chunks(matrix_metrics(status["matrix"]), service_metrics(self.services.board(), blips))
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 

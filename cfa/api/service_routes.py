@@ -4,12 +4,14 @@ The data comes from a cached :class:`cfa.api.services.board.ServiceBoard`. See `
 """
 
 import time
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from aiohttp import web
 
 from cfa.api.parameters import parse_choice, parse_page
+from cfa.api.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
 from cfa.api.services.board import STATES, ServiceBoard, worst_first
 from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.api.services.detail import service_detail
@@ -21,8 +23,10 @@ from cfa.incidents.search import matches_search
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25
+BLIP_COUNTS_CACHE_SECONDS = 60.0
+"""Counting blips reads a month of incidents, which is too much work for every scrape."""
 MAX_INCIDENTS = 50
-SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "limit", "offset"})
+SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "blips", "limit", "offset"})
 """With one of these parameters, ``GET /v1/incidents`` is a search."""
 
 
@@ -33,6 +37,7 @@ class ServicesApi:
         self._engine, self._store, self._health = engine, store, health
         self.catalogue = ServiceCatalogue(engine.config.services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
+        self._blip_counts: tuple[float, Counter[str]] | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the service routes to ``router``."""
@@ -98,17 +103,30 @@ class ServicesApi:
         if not (matches := board.find(names={name})):
             suggestions = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))
-        return json_response(service_detail(self._engine.evaluator, self.catalogue, board, matches[0]))
+        detail = service_detail(self._engine.evaluator, self.catalogue, board, matches[0])
+        blips = await self.incidents(
+            board.at - BLIP_HISTORY_SECONDS, lambda incident: is_blip(incident) and name in incident.services
+        )
+        return json_response(detail | blips_view(blips))
+
+    async def blip_counts(self) -> Counter[str]:
+        """Return the number of blips of the last 30 days by service, cached for a minute."""
+        if self._blip_counts is None or time.monotonic() - self._blip_counts[0] > BLIP_COUNTS_CACHE_SECONDS:
+            blips = await self.incidents(self._engine.now() - BLIP_HISTORY_SECONDS, is_blip)
+            self._blip_counts = (time.monotonic(), Counter(name for blip in blips for name in blip.services))
+        return self._blip_counts[1]
 
     async def search(self, request: web.Request, state: str, since: float) -> web.Response:
         """Serve ``GET /v1/incidents`` when it has one of the :data:`SEARCH_PARAMETERS` parameters."""
         text, service = request.query.get("q", ""), request.query.get("service", "").strip()
         severity, page_slice = parse_choice(request, "severity", SEVERITY_ORDER), parse_page(request)
+        blips = parse_choice(request, "blips", ("only", "exclude"))
 
         def matches(incident: Incident) -> bool:
             is_kind = state in ("all", incident.state) and severity in (None, incident.severity)
             return (
                 is_kind
+                and (blips is None or is_blip(incident) == (blips == "only"))
                 and (not service or service in self.catalogue.services_of(incident))
                 and matches_search(incident, text)
             )

@@ -47,7 +47,8 @@ def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fai
     found = rows(shop_fails)
     states = [(name, row["state"]) for name, row in found.items()]
     assert states == [("shop", "failing"), ("invoices", "unknown"), ("carts", "ok"), ("search", "ok")]
-    assert [found["shop"][key] for key in ("since", "good", "bad", "availability")] == [START + 10, 180, 60, 0.75]
+    assert [found["shop"][key] for key in ("good", "bad", "availability")] == [180, 60, 0.75]
+    assert START + 10 <= found["shop"]["since"] == found["shop"]["incidents"][0]["first_failure_at"] < START + 11
     assert [found["invoices"][key] for key in ("since", "availability", "budget_remaining")] == [None] * 3
     assert rows(shop_fails, later=16)["carts"]["state"] == "unknown"
 
@@ -83,9 +84,10 @@ services: {often: "http://a.example", seldom: {checks: [{get: "http://b.example"
     assert judge.config.services == {"often": 10, "seldom": 600}
     for name in ("often", "seldom", "gone"):
         count(judge, 0, name, 1)
+    count(judge, 499, "other", 0, 1)
     count(judge, 500, "other", 0, 1)
     found = {name: (row["state"], row["since"]) for name, row in rows(judge).items()}
-    assert found == {"often": ("unknown", START), "seldom": ("ok", None), "other": ("degraded", None)}
+    assert found == {"often": ("unknown", START), "seldom": ("ok", None), "other": ("degraded", START + 499)}
 
 
 def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> None:
@@ -114,7 +116,7 @@ def test_the_budget_is_gone_when_the_row_said_it_would_be() -> None:
 async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
     judge = Evaluator(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
     count(judge, 0, "s149", 3, 1)
-    text = (await render_in_chunks(service_metrics(board_of(judge)))).decode()
+    text = (await render_in_chunks(service_metrics(board_of(judge), {}))).decode()
     (states,) = [family for family in text.split("# HELP ") if family.startswith("cfa_service_state ")]
     assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
     assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text

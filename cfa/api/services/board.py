@@ -1,7 +1,8 @@
 """Compute the state and availability of every service at one moment, sorted worst first (pure).
 
 The result backs ``GET /v1/services`` and the per-service metrics. A service's counts come from canary probes if it has
-any, and otherwise from the request counters of servers or customers.
+any, and otherwise from the request counters of servers or customers. The state of a service with checks comes from
+their detector (:mod:`cfa.detectors.checks`).
 
 There may be thousands of services, so the work is done on NumPy arrays. A service's ``number`` is its index in them, as
 assigned by :class:`cfa.api.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed
@@ -10,11 +11,13 @@ together as one service, the "store".
 
 import fnmatch
 from collections.abc import Collection, Iterable, Mapping
+from functools import partial
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.api.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds
 from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.config.policy import BLIND_SECONDS, WINDOWS
 from cfa.detectors.counters.counter_set import CounterSet
@@ -23,6 +26,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
+from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.wire.observation import Vantage
 
 STATES = ("ok", "maintenance", "unknown", "degraded", "failing")
@@ -30,10 +34,10 @@ OK, MAINTENANCE, UNKNOWN, DEGRADED, FAILING = range(len(STATES))
 SHOWN_WINDOWS = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
 RECENT_SECONDS = 20
-"""A service whose probes have all failed for this long is degraded, even before an incident opens."""
+"""A service without checks whose probes have all failed for this long is degraded, even before an incident opens."""
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
-_INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
+_INCIDENT_FIELDS = ("id", "severity", "category", "title", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
 class ServiceBoard:
@@ -54,54 +58,90 @@ class ServiceBoard:
         self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
         probed = _probe_counts(evaluator.statistics.windows.sums, catalogue)
         self._is_probed = probed[-1].any(axis=1)
-        self.counts = np.where(
-            self._is_probed[:, None], probed, _counter_counts(evaluator.counters.counter_set, catalogue)
+        self._counted = _counter_counts(evaluator.counters.counter_set, catalogue)
+        self.counts = np.where(self._is_probed[:, None], probed, self._counted)
+        self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)
+        services = [self._config.inventory.services.get(name) for name in self.names]
+        self._budget_failures = self._is_probed * np.array(
+            [service.budget_failures if service else 0.0 for service in services]
         )
+        self._checked = catalogue.checked | {n for n, service in enumerate(services) if service and service.checks}
+        self._statuses = {
+            number: status for number in self._checked if (status := evaluator.checks.status(self.names[number], at))
+        }
+        self._canaries_report = at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS
+        self._counters_report = at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
         self.state, self._since = self._state_from_results(evaluator, catalogue)
+        self._mark_checks()
         is_listed = self._listed_mask(catalogue.numbers)
         self._mark_maintenance(evaluator, catalogue.numbers)
         for number in self._incidents:
             self._mark_incidents(number)
             is_listed[number] |= bool(self._open_incidents(number))
-        budget_used = self.counts[-1, :, BAD] / np.maximum(
-            self._allowed_failure_ratio * self.counts[-1].sum(axis=1), 1e-12
-        )
+        self.order = self._sort_worst_first(is_listed)
+
+    def _sort_worst_first(self, is_listed: NDArray[np.bool_]) -> list[int]:
+        earned = np.maximum(self._allowed_failure_ratio * self.counts[-1].sum(axis=1), 1e-12)
+        budget_used = self.counts[-1, :, BAD] / np.where(self._budget_failures > 0, self._budget_failures, earned)
         order = np.lexsort((np.array(self.names, str), -budget_used, -self.state))
-        self.order: list[int] = order[is_listed[order]].tolist()
+        numbers: list[int] = order[is_listed[order]].tolist()
+        return numbers
 
     def _state_from_results(
         self, evaluator: Evaluator, catalogue: ServiceCatalogue
     ) -> tuple[Counts, NDArray[np.float64]]:
-        """Return each service's state from its recent results, ignoring incidents, and the time that state began.
+        """Return each service's state from its recent counts, ignoring incidents, and the time that state began.
 
-        The time is that of the last result if the state is ``unknown``, and NaN otherwise.
+        The time is that of the last result if the state is ``unknown``, and NaN otherwise. For a service with checks,
+        :meth:`_mark_checks` replaces the state.
         """
         size, config = len(self.names), self._config
         last_result_at = np.full(size, np.nan)
         cells, owners = _keys_and_values(catalogue.of_cell)
         np.fmax.at(last_result_at, owners, np.array(evaluator.statistics.matrix.last_at, float)[cells])
-        default_cadence = max(DEFAULT_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
-        stale_after = BLIND_SECONDS + 2 * np.array([config.services.get(name, default_cadence) for name in self.names])
+        cadences = np.array([config.services.get(name, DEFAULT_CADENCE_SECONDS) for name in self.names])
+        stale_after = BLIND_SECONDS + 2 * cadences
         recent = self.counts[np.searchsorted(WINDOW_SECONDS[:-1], stale_after), np.arange(size)]
-        is_probed_now = (self.at - last_result_at <= stale_after) & (
-            self.at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS
-        )
-        is_counted_now = self.at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
-        is_known = np.where(self._is_probed, is_probed_now, is_counted_now) & recent.any(axis=1)
+        is_probed_now = (self.at - last_result_at <= stale_after) & self._canaries_report
+        is_known = np.where(self._is_probed, is_probed_now, self._counters_report) & recent.any(axis=1)
         last_seconds = _probe_counts(evaluator.statistics.windows.counts_over(RECENT_SECONDS)[None], catalogue)[0]
         newest = np.where(last_seconds.any(axis=1)[:, None], last_seconds, recent)
         state = np.where(is_known, np.where(newest[:, GOOD] > 0, OK, DEGRADED), UNKNOWN)
         return state, np.where(is_known, np.nan, last_result_at)
 
+    def _mark_checks(self) -> None:
+        """Set the state of each service with checks from their detector, or from its counters if those are worse.
+
+        An alert makes a service ``degraded`` here, and its incident's severity decides whether it is ``failing``.
+        Counters without recent requests say nothing: the service may just be idle.
+        """
+        recent = self._counted[0]
+        all_requests_fail = self._counters_report & (recent[:, BAD] > 0) & (recent[:, GOOD] == 0)
+        for number in self._checked:
+            status, state, since = self._statuses.get(number), OK, None
+            if status is None:
+                state, since = UNKNOWN, self._since[number]
+            elif status.state == "unknown" or not self._canaries_report:
+                state, since = UNKNOWN, status.last_result_at
+            elif status.state != "healthy":
+                state, since = DEGRADED, status.since
+            if all_requests_fail[number] and state != DEGRADED:
+                state, since = DEGRADED, None
+            self.state[number], self._since[number] = state, np.nan if since is None else since
+
     def _listed_mask(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
         """Select the services to list: those that are configured or had results in the last 30 days.
 
-        A service that was removed from the configuration is listed only while its results still arrive.
+        A service that was removed from the configuration is never healthy: it is unknown, and not listed. The exception
+        is one whose counters still arrive, as they need no configuration.
         """
         is_listed: NDArray[np.bool_] = self.counts[-1].any(axis=1) | (self.at - self._since < WINDOW_SECONDS[-1])
         for kind, _, name in (key.partition("=") for key in self._config.removed):
             if kind == "service" and name in numbers:
-                is_listed[numbers[name]] = self.state[numbers[name]] != UNKNOWN
+                number = numbers[name]
+                is_counted = self._counters_report and self._counted[0, number].any()
+                if name not in self._config.services and not is_counted:
+                    is_listed[number], self.state[number] = False, UNKNOWN
         is_listed[: len(self._config.services)] = True
         return is_listed
 
@@ -117,19 +157,30 @@ class ServiceBoard:
         """Set a service's state from its open incidents.
 
         Muted incidents are ignored only during a maintenance window. A silence just stops notifications, so the service
-        still shows as failing.
+        still shows as failing. A grouped incident is not muted as a whole when only this service is in maintenance.
         """
-        state = self.state[number]
-        if incidents := [
-            incident for incident in self._open_incidents(number) if state != MAINTENANCE or not incident.muted_by
-        ]:
-            self.state[number] = FAILING if incidents[0].severity == "page" else DEGRADED
-            self._since[number] = incidents[0].first_failure_at
+        state, name, status = self.state[number], self.names[number], self._statuses.get(number)
+        incidents = [
+            incident
+            for incident in self._open_incidents(number)
+            if state_within(incident, name) == "failing"
+            and not (state == MAINTENANCE and (incident.muted_by or len(incident.affected) > 1))
+        ]
+        if incidents:
+            worst = incidents[0]
+            own_since = status.since if status and len(worst.affected) > 1 else None
+            self.state[number] = FAILING if worst.severity == "page" else DEGRADED
+            self._since[number] = own_since or worst.first_failure_at
         elif state == OK:
-            self._since[number] = max(incident.closed_at or 0.0 for incident in self._incidents[number])
+            self._since[number] = max(incident.closed_at or 0.0 for incident in self._incidents[number]) or np.nan
 
     def _open_incidents(self, number: int) -> list[Incident]:
-        return [incident for incident in self._incidents.get(number, ()) if incident.state == "open"]
+        """Return the service's open incidents, except grouped ones in which it has recovered."""
+        return [
+            incident
+            for incident in self._incidents.get(number, ())
+            if incident.state == "open" and state_within(incident, self.names[number]) != "recovered"
+        ]
 
     def count_by_state(self) -> dict[str, int]:
         """Return the number of services in each state, worst state first."""
@@ -145,15 +196,11 @@ class ServiceBoard:
 
     def row(self, number: int) -> dict[str, Any]:
         """Return one service as the SERVICE object of ``docs/reference/api.md``."""
-        name, allowed, since = (
-            self.names[number],
-            float(self._allowed_failure_ratio[number]),
-            float(self._since[number]),
-        )
-        hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()
-        slow, budget_left = self._config.objectives.slow.get(name), budget_remaining(good, bad, allowed)
-        rate = burn_rate(hour[GOOD], hour[BAD], allowed)
-        budget_seconds = _seconds_of_budget_left(budget_left, rate, (good + bad) / max(1, sum(hour)))
+        name, since, status = self.names[number], float(self._since[number]), self._statuses.get(number)
+        good, bad = self.counts[-1, number].tolist()
+        slow, is_pending = self._config.objectives.slow.get(name), status is not None and status.state == "pending"
+        wait, wait_reason = self._page_after(number)
+        has_both = number in self._checked and self._is_probed[number] and self._counted[-1, number].any()
         return {
             "name": name,
             "kind": "store" if name == self._store_name else "service",
@@ -163,28 +210,51 @@ class ServiceBoard:
                 {key: getattr(incident, key) for key in _INCIDENT_FIELDS} for incident in self._open_incidents(number)
             ],
             "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
-            "objective": round(1 - allowed, 15),
+            "objective": round(1 - float(self._allowed_failure_ratio[number]), 15),
             "good": good,
             "bad": bad,
             "availability": availability(good, bad),
-            "budget_remaining": budget_left,
-            "burn_rate": rate,
-            "budget_gone_at": None if budget_seconds is None else self.at + budget_seconds,
+            **self._budget_fields(number),
             "slow_ms": slow and slow.limit_ms,
+            "counters": windows_view(self._counted[:, number])["30d"] if has_both else None,
+            "pending_seconds": status.down_seconds if status and is_pending else None,
+            "page_after_seconds": wait,
+            "page_after_reason": wait_reason,
+        }
+
+    def _page_after(self, number: int) -> tuple[float | None, PageAfterReason | None]:
+        """Return the wait before a page and its reason; neither if the service has no checks."""
+        if status := self._statuses.get(number):
+            return status.page_after_seconds, status.page_after_reason
+        service = self._config.inventory.services.get(self.names[number])
+        return page_after(service, had_short_outage=False) if service and service.checks else (None, None)
+
+    def _budget_fields(self, number: int) -> dict[str, float | None]:
+        """Return the fields about the error budget, and ``watched_since`` while the 30 days are not yet full."""
+        allowed, budget_failures = float(self._allowed_failure_ratio[number]), float(self._budget_failures[number])
+        hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()
+        first_probed_at = self._first_probed_at(number)
+        is_new = first_probed_at is not None and self.at - first_probed_at < WINDOW_SECONDS[-1] - 3600
+        rate = burn_rate(hour[GOOD], hour[BAD], allowed)
+        left = earned_left = budget_remaining(good, bad, allowed)
+        seconds = earned_seconds = earned_budget_seconds(earned_left, rate, (good + bad) / max(1, sum(hour)))
+        if budget_failures:
+            left = full_budget_remaining(bad, budget_failures)
+            seconds = full_budget_seconds(left, rate, is_window_full=not is_new)
+        return {
+            "watched_since": first_probed_at if is_new else None,
+            "budget_remaining": earned_left,
+            "burn_rate": rate,
+            "budget_gone_at": None if earned_seconds is None else self.at + earned_seconds,
+            "budget_failures": budget_failures or None,
+            "full_budget_remaining": left,
+            "full_budget_gone_at": None if seconds is None else self.at + seconds,
         }
 
 
-def _seconds_of_budget_left(left: float | None, rate: float | None, hours: float) -> float | None:
-    """Return the seconds until the error budget is spent at the current burn rate, or None if it will not be.
-
-    ``left`` is the fraction of the budget that remains. ``hours`` is the traffic in the 30-day window, measured in
-    hours of current traffic. While the window is not yet full, every new attempt adds to the budget. Once it is full,
-    old failures are assumed to drop out of it at their average rate.
-    """
-    if left is None or rate is None or left <= 0 or rate <= 1:
-        return None
-    is_full = hours * 3600 >= 0.99 * WINDOW_SECONDS[-1]
-    return min(WINDOW_SECONDS[-1], 3600 * hours * left / (rate - (1 - left if is_full else 1)))
+def state_within(incident: Incident, service: str) -> str:
+    """Return the service's own state in an incident: ``pending``, ``failing`` or ``recovered``."""
+    return next((affected.state for affected in incident.affected if affected.service == service), "failing")
 
 
 def worst_first(incidents: Iterable[Incident]) -> list[Incident]:

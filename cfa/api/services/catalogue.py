@@ -15,6 +15,8 @@ from cfa.detectors.counters.table_index import TableIndex
 from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
+from cfa.statistics.windows import RollingWindows
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.series import service_of
 
 
@@ -32,7 +34,11 @@ class ServiceCatalogue:
         self.of_subject: list[int] = []
         self.not_followed: set[int] = set()
         """The services that are not tracked because the limit on the number of scopes was reached."""
+        self.checked: set[int] = set()
+        """The services for which results of checks have arrived."""
         self._of_endpoint: dict[str, int] = {}
+        self._nodes: dict[int, set[int]] = {}
+        self._first_probed_at: dict[int, float] = {}
 
     def update(self, statistics: CanaryStatistics, table_index: TableIndex) -> None:
         """Index the paths, cells and tables that were added since the last call."""
@@ -41,11 +47,14 @@ class ServiceCatalogue:
             service = service_of(path.table, path.operation)
             number = self._of_endpoint[path.endpoint or ""] = self.number(service)
             self.of_path.append(number)
+            if is_check(path.operation):
+                self.checked.add(number)
             node = cube.node_index(("service", (service,)) if service else ("table", (path.table,)))
             if node == NO_NODE:
                 self.not_followed.add(number)
             else:
                 self.of_node[node] = number
+                self._nodes.setdefault(number, set()).add(node)
         if len(self.of_cell) < len(cells):
             known = self._of_endpoint
             self.of_cell = {index: known[cell[1]] for index, cell in enumerate(cells) if cell[1] in known}
@@ -55,10 +64,20 @@ class ServiceCatalogue:
         """Return a service's number, assigning one if it is new. None selects the catch-all service, ``store``."""
         return self.numbers.setdefault(service or self.store, len(self.numbers))
 
+    def first_probed_at(self, number: int, windows: RollingWindows) -> float | None:
+        """Return the start of the hour of a service's oldest known probe, or None if it has none."""
+        if number not in self._first_probed_at:
+            times = [at for node in self._nodes.get(number, ()) if (at := windows.oldest_count_at(node)) is not None]
+            if times:
+                self._first_probed_at[number] = min(times)
+        return self._first_probed_at.get(number)
+
     def services_of(self, incident: Incident) -> list[str]:
         """Return the services that an incident affects: none if it is about the monitoring or a fire drill."""
         if incident.category in ("monitoring", "fire_drill"):
             return []
+        if incident.services:
+            return list(incident.services)
         if "service" in incident.scope:
             return [incident.scope["service"]]
         operations = incident.blast_radius.operations

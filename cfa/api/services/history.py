@@ -5,6 +5,7 @@ from typing import Any
 
 import numpy as np
 
+from cfa.api.services.board import state_within
 from cfa.incidents.incident import Episode, Incident
 from cfa.statistics.matrix import BUCKETS, quantile
 from cfa.statistics.windows import Counts
@@ -44,17 +45,26 @@ def build_graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Po
     }
 
 
-def incident_spans(incidents: Iterable[Incident], since: float) -> list[dict[str, Any]]:
-    """Return the time spans in which the incidents were open, oldest first. A reopened incident has several."""
+def incident_spans(incidents: Iterable[Incident], service: str, since: float) -> list[dict[str, Any]]:
+    """Return the time spans of a service's incidents, oldest first. A reopened incident has several.
+
+    In a grouped incident, a service that was never down for its own ``page_after`` gets the severity ``watch``. The
+    span of one that has recovered ends at the incident's latest change, although the incident is still open.
+    """
     periods: list[dict[str, Any]] = []
     for incident in incidents:
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
+        state = state_within(incident, service)
+        was_due = all(part.service != service for part in incident.affected) or any(
+            part.was_due for part in incident.affected if part.service == service
+        )
+        changed_at = max((entry.at for entry in incident.timeline if not entry.by), default=incident.opened_at)
         periods += [
             {
                 "id": incident.id,
-                "severity": incident.severity,
+                "severity": incident.severity if was_due else "watch",
                 "start": episode.first_failure_at,
-                "end": episode.closed_at,
+                "end": changed_at if episode.closed_at is None and state == "recovered" else episode.closed_at,
             }
             for episode in episodes
             if episode.closed_at is None or episode.closed_at >= since

@@ -1,6 +1,6 @@
 """Export each service's state, availability and error budget as Prometheus metrics (pure)."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from prometheus_client.core import Metric
 
@@ -10,25 +10,35 @@ from cfa.statistics.metric_families import chunk_rows, gauge
 _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),
     "objective": ("cfa_service_objective_ratio", "The availability objective"),
-    "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Fraction of the 30-day error budget left"),
+    "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Fraction left of the budget earned in 30 days"),
+    "budget_failures": ("cfa_service_full_budget_failures", "Failed probes that the objective allows in 30 days"),
+    "full_budget_remaining": ("cfa_service_full_budget_remaining_ratio", "Fraction of the 30-day error budget left"),
+    "full_budget_gone_at": ("cfa_service_full_budget_gone_timestamp_seconds", "Projected Unix time of its exhaustion"),
+    "pending_seconds": ("cfa_service_pending_seconds", "Downtime of a service that is down and has not paged yet"),
     "burn_rate": ("cfa_service_burn_rate", "Failure ratio of the last hour divided by the allowed ratio"),
-    "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected Unix time of budget exhaustion"),
+    "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected end of the earned budget, Unix time"),
 }
 
 
-def service_metrics(board: ServiceBoard) -> Iterator[Metric]:
-    """Yield the service metrics in chunks. An unknown value has no sample."""
+def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[Metric]:
+    """Yield the service metrics in chunks. An unknown value has no sample. ``blips`` counts them by service."""
     yield gauge("cfa_services", "Services by state", board.count_by_state(), "state")
     for numbers in chunk_rows(board.order):
-        yield from _families(board, numbers)
+        yield from _families(board, numbers, blips)
 
 
-def _families(board: ServiceBoard, numbers: list[int]) -> Iterator[Metric]:
+def _families(board: ServiceBoard, numbers: list[int], blips: Mapping[str, int]) -> Iterator[Metric]:
     rows = {board.names[number]: board.row(number) for number in numbers}
     states = {name: STATES.index(row["state"]) for name, row in rows.items()}
     yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
     for field, (metric, text) in _FIELDS.items():
         yield gauge(metric, text, {name: row[field] for name, row in rows.items()}, "service")
+    checked = {name: row for name, row in rows.items() if row["page_after_reason"]}
+    waits = {(name, row["page_after_reason"]): row["page_after_seconds"] for name, row in checked.items()}
+    yield gauge("cfa_service_page_after_seconds", "Downtime after which the service pages", waits, "service", "reason")
+    yield gauge(
+        "cfa_service_blips", "Blips of the last 30 days", {name: blips.get(name, 0) for name in checked}, "service"
+    )
     ratios = {
         (board.names[number], window): values["availability"]
         for number in numbers

@@ -1,0 +1,28 @@
+"""Recognise and list blips: outages that ended before the service's ``page_after``, and notified nobody (pure)."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from cfa.incidents.incident import Incident
+
+BLIP_HISTORY_SECONDS = 30 * 86_400
+MAX_LISTED_BLIPS = 20
+
+
+def is_blip(incident: Incident) -> bool:
+    """Return whether the incident is the record of a blip."""
+    return incident.closed_reason == "blip"
+
+
+def blips_view(blips: Sequence[Incident]) -> dict[str, Any]:
+    """Return the fields ``blips`` and ``blips_total`` of a service's detail. ``blips`` is sorted newest first."""
+    rows = [
+        {
+            "id": blip.id,
+            "title": blip.title or blip.summary.partition(";")[0],
+            "first_failure_at": blip.first_failure_at,
+            "closed_at": blip.closed_at,
+        }
+        for blip in blips[:MAX_LISTED_BLIPS]
+    ]
+    return {"blips": rows, "blips_total": len(blips)}
