@@ -14,7 +14,7 @@ import msgspec
 
 from cfa.delivery.routes import Routes
 from cfa.incidents.incident import Incident, IncidentEvent, with_table_alias
-from cfa.incidents.notification import Notification, NotificationKind
+from cfa.incidents.notification import ALREADY_NAMED, REMINDER, Notification, NotificationKind
 
 MAX_TRACKED_INCIDENTS = 1000
 """Number of incidents that the planner remembers: far more than can be open at a time."""
@@ -58,6 +58,7 @@ def alert_labels(incident: Incident, region: str) -> dict[str, str]:
         "alertname": alert_name(incident),
         "severity": incident.severity,
         "region": incident.scope.get("region", region),
+        **({"service": incident.services[0]} if len(incident.services) == 1 else {}),
         **scope,
         "operations": ",".join(incident.operations),
         "side": incident.side,
@@ -67,8 +68,8 @@ def alert_labels(incident: Incident, region: str) -> dict[str, str]:
 
 
 def title_of(incident: Incident) -> str:
-    """Return the first clause of the incident's summary, which says what fails and where."""
-    return incident.summary.partition(";")[0]
+    """Return what fails and where: the incident's title, or else the first clause of its summary."""
+    return incident.title or incident.summary.partition(";")[0]
 
 
 def build_notification(
@@ -131,7 +132,17 @@ class Planner:
         return tuple(
             self._with_original_labels(event, destination_kind, counts[destination_kind], destination)
             for destination, destination_kind in self._choose_recipients(incident, kind)
+            if destination_kind != "update" or self._needs_update(event, destination)
         )
+
+    def _needs_update(self, event: IncidentEvent, destination: str) -> bool:
+        """Return whether an update tells a destination something, and would not wake anyone by mistake.
+
+        A destination that repeats pages by itself needs no reminder. It also takes any alert after a resolve as a new
+        page, so it learns of a return only when that pages.
+        """
+        is_quiet = event.reason == REMINDER or (event.incident.paged_at is None and bool(event.incident.earlier))
+        return event.reason != ALREADY_NAMED and not (is_quiet and destination in self._routes.repeating)
 
     def _with_original_labels(
         self, event: IncidentEvent, kind: NotificationKind, n: int, destination: str

@@ -12,6 +12,8 @@ from cfa.config.destinations import LOG_NAME, Destination, Escalation, NotifiedS
 from cfa.incidents.incident import Incident, with_table_alias
 from cfa.incidents.notification import Notification, PendingNotification
 
+REPEATING_KINDS = ("alertmanager", "pagerduty")
+
 
 class Routes:
     """The routing table that maps an incident to the names of its destinations.
@@ -23,17 +25,23 @@ class Routes:
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
     """
 
-    def __init__(self, severities: dict[str, frozenset[NotifiedSeverity]], routes: Sequence[Route] = ()) -> None:
+    def __init__(
+        self,
+        severities: dict[str, frozenset[NotifiedSeverity]],
+        routes: Sequence[Route] = (),
+        repeating: Collection[str] = (),
+    ) -> None:
+        self.repeating = frozenset(repeating)
+        """The destinations that repeat unacknowledged pages by themselves."""
         self._severities = severities
         self._routes = tuple(routes)
 
     @classmethod
     def from_config(cls, destinations: Iterable[Destination], routes: Sequence[Route] = ()) -> "Routes":
         """Build the table from the configured destinations and routes."""
-        return cls(
-            {name: destination.accepted_severities for name, destination in destinations_by_name(destinations).items()},
-            routes,
-        )
+        by_name = destinations_by_name(destinations)
+        repeating = [name for name, destination in by_name.items() if destination.kind in REPEATING_KINDS]
+        return cls({name: destination.accepted_severities for name, destination in by_name.items()}, routes, repeating)
 
     @classmethod
     def everywhere(cls, names: Iterable[str]) -> "Routes":
@@ -54,24 +62,37 @@ class Routes:
         accepting = [name for name, severities in self._severities.items() if severity in severities]
         if not self._routes:
             return tuple(accepting)
-        matching = [route for route in self._routes if _matches(route, incident, severity)]
-        if not matching and severity == "page":
-            return tuple(accepting)
-        chosen = {name for route in matching for name in route.to} | {LOG_NAME}
+        chosen = {LOG_NAME}
+        for scope, tables in _subjects(incident):
+            matching = [route for route in self._routes if _matches(route, incident, severity, scope, tables)]
+            if not matching and severity == "page":
+                return tuple(accepting)
+            chosen |= {name for route in matching for name in route.to}
         return tuple(name for name in accepting if name in chosen)
 
 
-def _matches(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool:
+def _subjects(incident: Incident) -> list[tuple[Mapping[str, str], tuple[str, ...]]]:
+    """Return the scopes to route by, each with its tables. Every service of an incident is routed by itself."""
+    if not incident.affected:
+        return [(incident.scope, incident.blast_radius.tables)]
+    return [
+        ({**incident.scope, "service": part.service, **part.scope}, ()) for part in incident.affected if part.was_due
+    ]
+
+
+def _matches(
+    route: Route, incident: Incident, severity: NotifiedSeverity, scope: Mapping[str, str], more_tables: Iterable[str]
+) -> bool:
     if route.severities and severity not in route.severities:
         return False
     category = "availability" if incident.is_test else incident.category  # route a fire drill like a real page
     if route.categories and category not in route.categories:
         return False
-    scope = with_table_alias(incident.scope)
+    scope = with_table_alias(scope)
     for key, values in route.scope.items():
         if key not in scope or ("*" not in values and scope[key] not in values):
             return False
-    tables = {scope.get("table", ""), *incident.blast_radius.tables}
+    tables = {scope.get("table", ""), *more_tables}
     services = {table.partition("/")[0] for table in tables}  # the table shop/checkout belongs to the service shop
     return not route.tables or bool((tables | services) & set(route.tables))
 

@@ -44,6 +44,7 @@ from cfa.incidents.lifecycle import AlarmSignal, Detection
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.evidence import shared_threshold
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
@@ -54,11 +55,7 @@ class Evaluator(EvaluatorState):
 
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
         """Ingest one feed entry and return the resulting incident events, in order."""
-        if (at := feed_time(self.at, entry.received_at)) < self.at:
-            self._set_back(ceil(self.at - at))
-        elif self.canary_at is not None and self.at and at - self.at > BLIND_SECONDS:
-            self.canary_at += at - self.at  # nothing at all arrived: a clock was set forward, or the collector was away
-        self.at = at
+        self._advance_clock(entry.received_at)
         self.statistics.advance(self.at)
         self.servers.prune(self.at)
         early_events = [
@@ -85,9 +82,23 @@ class Evaluator(EvaluatorState):
             *self._detect_missing_canaries(self.at),
             *self._update_blindness(self.at),
             *self._evaluate(),
+            *self._evaluate_checks(entry),
             *self._run_simple_detectors(),
         ]
         return self.triage.process_events([*early_events, *events, *self._resolve_removed()], self.at)
+
+    def _advance_clock(self, received_at: float) -> None:
+        """Move the clock to an entry's time.
+
+        Only the feed itself can show that the collector's clock was set back. An entry that is merely older than a
+        timer or an operator's action has waited for the alarm engine, and moves nothing.
+        """
+        at = feed_time(self.feed_at, received_at)
+        if at < self.feed_at:
+            self._set_back(ceil(self.feed_at - at))
+        elif self.canary_at is not None and self.at and at - self.at > BLIND_SECONDS:
+            self.canary_at += at - self.at  # nothing at all arrived: a clock was set forward, or the collector was away
+        self.at, self.feed_at = max(self.at, at), at
 
     def _resolve_removed(self) -> list[IncidentEvent]:
         """Close the open incidents about services or endpoints that were removed from the configuration."""
@@ -95,7 +106,7 @@ class Evaluator(EvaluatorState):
         open_incidents = [
             triaged.incident
             for triaged in self.triage.incidents.values()
-            if removed and triaged.incident.state == "open"
+            if removed and triaged.incident.state == "open" and not triaged.incident.affected
         ]
         removed_ids = [
             incident.id
@@ -141,6 +152,7 @@ class Evaluator(EvaluatorState):
         events = self.canaries.resolve(incident_id, self._build_context(), reason)
         if events:
             self._reset_after_close()
+        events += self.checks.resolve(incident_id, reason, self.at)
         for key in [key for key, incident in self.others.open.items() if incident.id == incident_id]:
             events += self.others.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
@@ -158,6 +170,7 @@ class Evaluator(EvaluatorState):
             alert.incident for alert in (*self.canaries.open, *self.canaries.closed) if alert.incident is not None
         ]
         incidents += [
+            *self.checks.incidents(),
             *self.others.open.values(),
             *self.others.closed,
             *(incident for detector in self.counter_detectors for incident in detector.incidents.all_incidents),
@@ -189,7 +202,9 @@ class Evaluator(EvaluatorState):
         """Return the fields of the status that need no counting: data age, alarm state and server health."""
         age = None if self.canary_at is None else max(0.0, at - self.canary_at)
         blind = age is None or age > BLIND_SECONDS
-        state = "INSUFFICIENT_DATA" if blind else "ALARM" if self.canaries.open else "OK"
+        state = (
+            "INSUFFICIENT_DATA" if blind else "ALARM" if self.canaries.open or self.checks.groups.state.open else "OK"
+        )
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
 
     def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
@@ -220,7 +235,9 @@ class Evaluator(EvaluatorState):
         failed = self.statistics.last_bad_at
         if failed is not None and failed != self.failed_at:
             if self.failed_at is None or failed - self.failed_at > EPISODE_GAP_SECONDS or self.episode_at is None:
-                self.episode_at = min((f.at for r in entry.readings for f in r.failures), default=failed)
+                self.episode_at = min(
+                    (f.at for r in entry.readings for f in r.failures if not is_check(f.operation)), default=failed
+                )
             self.failed_at = failed
 
     def _retract_host(self, host: str) -> None:
@@ -232,7 +249,10 @@ class Evaluator(EvaluatorState):
             # Results from before the host was last readmitted were either retracted then or never counted.
             counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
             self.statistics.retract(recent.compress(counted & self.statistics.cube.node_mask(node, recent["place"])))
-        self.statistics.rebuild_evidence(self.observers.trusted_rows(self.statistics.cube, recent))
+        self.statistics.rebuild_evidence(
+            self.observers.trusted_rows(self.statistics.cube, self.statistics.without_checks(recent))
+        )
+        self.checks.distrust(host)
         self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
         self.canaries.forget_candidates()
         self.canaries.recount(self._build_context())
@@ -240,7 +260,7 @@ class Evaluator(EvaluatorState):
     def _build_context(self) -> EvaluationContext:
         """Collect the read-only inputs that the canary detector needs for one evaluation."""
         statistics = self.statistics
-        rows = self.observers.trusted_rows(statistics.cube, statistics.attempts.rows())
+        rows = self.observers.trusted_rows(statistics.cube, statistics.without_checks(statistics.attempts.rows()))
         episode_start = self.episode_at if self.episode_at is not None else self.at
         return EvaluationContext(
             at=self.at,
@@ -332,6 +352,10 @@ class Evaluator(EvaluatorState):
         if any(event.event == "closed" for event in events):
             self._reset_after_close()
         return events
+
+    def _evaluate_checks(self, entry: FeedEntry) -> list[IncidentEvent]:
+        is_trusted_canary = entry.vantage is Vantage.CANARY and entry.host not in self.observers.untrusted
+        return self.checks.step(entry, self.feed_at) if is_trusted_canary else []
 
     def _run_simple_detectors(self) -> list[IncidentEvent]:
         """Evaluate the simple detectors (archive, refused canaries, certificates, replicas) and return their events."""

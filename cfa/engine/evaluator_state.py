@@ -6,6 +6,8 @@ it. Snapshots use several of the attribute names as stored keys.
 
 from collections.abc import Mapping
 
+import numpy as np
+
 from cfa.config import CfaConfig
 from cfa.config.policy import (
     NORMAL_THRESHOLDS,
@@ -13,6 +15,7 @@ from cfa.config.policy import (
     PageThresholds,
 )
 from cfa.deployments.gate.history import VersionHistory
+from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
 from cfa.detectors.rules.archive import StalledArchiveDetector
@@ -23,10 +26,12 @@ from cfa.detectors.store.detector import CanaryDetector
 from cfa.detectors.store.observers import ObserverTrust
 from cfa.detectors.store.request_outcomes import RequestOutcomes
 from cfa.detectors.store.server_view import ServersView
-from cfa.incidents.incident import Incident
+from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity
 from cfa.incidents.open_incidents import OpenIncidents
 from cfa.incidents.silence import expand_scope
 from cfa.incidents.triage import Triage
+from cfa.statistics.burn_rate import burn_rate_severities
+from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from fivenines_core.wire.series import service_of
 
@@ -42,12 +47,14 @@ class EvaluatorState:
     * ``versions``: request counts by deployed version, for the deployment gate.
 
     Detectors:
-    * ``canaries``: opens incidents from failed probes.
+    * ``canaries``: opens incidents from failed probes of DynamoDB tables.
+    * ``checks``: opens incidents from the results of checks, for one service at a time.
     * ``counters`` and ``slow``: open incidents from the failed and the slow requests that servers and customers count.
     * ``triage``: applies silences, maintenance windows and acknowledgements to the incidents of all detectors.
 
     Progress, with times in UTC seconds on the collector's clock:
     * ``at``: the current time.
+    * ``feed_at``: the time of the latest feed entry. Timers and operator actions may have moved ``at`` beyond it.
     * ``evaluated_at``: the last evaluation of probe failures.
     * ``looked_at_sequence``: the sequence number of the newest failure at that evaluation.
     * ``canary_at``: the last report from any canary. ``is_blind`` is true while that is too long ago.
@@ -68,7 +75,8 @@ class EvaluatorState:
         """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._indexed_path_count = 0
         counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
-        self.triage = Triage(self._widen_scope, self._counter_causes)
+        self.triage = Triage(self._widen_scope, self._counter_causes, self._is_failing, config.inventory)
+        self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
         self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
         self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage) if slow else None
@@ -84,6 +92,7 @@ class EvaluatorState:
         self.others = OpenIncidents()
         """The incidents of the simple detectors."""
         self.at = 0.0
+        self.feed_at = 0.0
         self.evaluated_at = 0.0
         self.canary_at: float | None = None
         self.failed_at: float | None = None
@@ -94,6 +103,17 @@ class EvaluatorState:
     def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
         return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
+
+    def _is_failing(self, incident: Incident) -> bool:
+        return not incident.affected or self.checks.is_failing(incident)
+
+    def _burn_severity_of(self, service: str) -> Severity | None:
+        """Return the severity of the optional burn-rate rules that a service meets, or None."""
+        statistics, node = self.statistics, self.statistics.cube.node_index(("service", (service,)))
+        if not self.config.burn_rates or node == NO_NODE:
+            return None
+        levels = burn_rate_severities(statistics.windows, np.array(statistics.allowed_by_node), self.config.burn_rates)
+        return SEVERITY_ORDER[level] if (level := int(levels[node].max())) else None
 
     def _counter_causes(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the request-counter incidents that already explain ``incident``."""

@@ -18,19 +18,21 @@ from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.candidates import CandidateScope
 from cfa.detectors.store.observers import UntrustedHost
+from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import service_of
 
-VERSION = 10
-OLDER_VERSIONS = (5, 6, 7, 8, 9)
+VERSION = 11
+OLDER_VERSIONS = (5, 6, 7, 8, 9, 10)
 """Older snapshot versions that can still be read."""
 LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
 """The two request-counter detectors of versions up to 7: snapshot key → (incident key, source of the counts)."""
 SCALARS = (
     "at",
+    "feed_at",
     "evaluated_at",
     "canary_at",
     "failed_at",
@@ -44,7 +46,7 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
         **{name: getattr(evaluator.statistics, name) for name in ("windows", "matrix", "evidence", "attempts")},
-        **{name: getattr(evaluator, name) for name in ("servers", "joins", "others", "versions")},
+        **{name: getattr(evaluator, name) for name in ("servers", "joins", "others", "versions", "checks")},
         "durability": evaluator.stalled_archive,
         "refused": evaluator.refused_canaries,
         "expiring": evaluator.expiring_certificates,
@@ -86,6 +88,8 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
                 f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, OLDER_VERSIONS))}"
             )
         _load_state(evaluator, _upgrade(state))
+        if version <= 10:
+            move_check_incidents(evaluator)
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 
@@ -108,7 +112,8 @@ def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
     Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
-    state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}} | state
+    state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}, "checks": {}} | state
+    state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], max(state["heard_at"].values(), default=0.0)))
     state = state if state["version"] > 5 else _upgrade_from_v5(state)
     return state if state["version"] > 6 else _upgrade_from_v6(state)
 

@@ -166,7 +166,8 @@ class AffectedService:
     """One service's part in an incident about checks. Silences and routes apply to each part separately.
 
     ``scope`` is the scope that the incident would have with this service alone, and ``summary`` says how it fails.
-    ``state`` is ``pending`` while the service has not been down for its own ``page_after``.
+    ``state`` is ``pending`` while the service has not been down for its own ``page_after``. ``was_due`` is false
+    until then, and the service's own destinations are not notified.
     """
 
     service: str
@@ -174,6 +175,8 @@ class AffectedService:
     scope: dict[str, str]
     checks: tuple[str, ...] = ()
     summary: str = ""
+    was_due: bool = True
+    note: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -16,6 +16,7 @@ from typing import Any, NotRequired, TypedDict
 
 from cfa.incidents.incident import (
     SEVERITY_ORDER,
+    AffectedService,
     BlastRadius,
     Category,
     Episode,
@@ -46,13 +47,14 @@ class AlarmState(StrEnum):
 class AlarmSignal(StrEnum):
     """A detector's input to the state machine.
 
-    PAGE and TICKET report a problem of that severity, and the _AGAIN forms report its return soon after closing. FOLD
+    PAGE, TICKET and WATCH report a problem of that severity, and the _AGAIN forms report its return soon after closing. FOLD
     means that a broader incident has absorbed it, NEWS that its details changed, and CLEAR that it is over. BLIND means
     that data stopped arriving, and SIGHTED that it resumed.
     """
 
     PAGE = "page"
     TICKET = "ticket"
+    WATCH = "watch"
     PAGE_AGAIN = "page_again"
     TICKET_AGAIN = "ticket_again"
     FOLD = "fold"
@@ -81,6 +83,7 @@ TRANSITIONS: MappingProxyType[tuple[AlarmState, AlarmSignal], Transition] = Mapp
     {
         (AlarmState.OK, AlarmSignal.PAGE): Transition(AlarmState.ALARM, (_OPEN, _PAGE)),
         (AlarmState.OK, AlarmSignal.TICKET): Transition(AlarmState.ALARM, (_OPEN,)),
+        (AlarmState.OK, AlarmSignal.WATCH): Transition(AlarmState.ALARM, (_OPEN,)),
         (AlarmState.OK, AlarmSignal.PAGE_AGAIN): Transition(AlarmState.ALARM, (_REOPEN, _PAGE)),
         (AlarmState.OK, AlarmSignal.TICKET_AGAIN): Transition(AlarmState.ALARM, (_REOPEN,)),
         (AlarmState.ALARM, AlarmSignal.PAGE): Transition(AlarmState.ALARM, (_PAGE,)),
@@ -139,6 +142,11 @@ class IncidentDetails(TypedDict):
     blast_radius: NotRequired[BlastRadius]
     recovery: NotRequired[RecoveryEvidence]
     children: NotRequired[tuple[str, ...]]
+    title: NotRequired[str]
+    services: NotRequired[tuple[str, ...]]
+    checks: NotRequired[tuple[str, ...]]
+    next_steps: NotRequired[tuple[str, ...]]
+    affected: NotRequired[tuple[AffectedService, ...]]
 
 
 MAX_SCOPE_CHARACTERS = 160

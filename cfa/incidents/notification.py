@@ -10,6 +10,11 @@ NotificationKind = Literal["trigger", "update", "resolve", "ticket"]
 LOG = "log"
 """The name of the log destination, which always exists."""
 
+REMINDER = "reminder"
+"""The reason of an update that repeats an unacknowledged page."""
+ALREADY_NAMED = "already_named"
+"""The reason of an update that is only for destinations that the incident's routes have just begun to include."""
+
 UNANSWERED_SECONDS = 5.0
 """The time after which an unanswered notification counts as undelivered. It is not resent: it may have arrived."""
 ABANDON_AFTER_SECONDS = 24 * 3600.0

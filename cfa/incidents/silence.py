@@ -8,14 +8,14 @@ A mute suppresses only notifications; measuring and recording continue. An incid
 notifies at once.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from math import inf
 from types import MappingProxyType
 from typing import Literal, Self
 
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity, with_table_alias
+from cfa.incidents.incident import SEVERITY_ORDER, Severity, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.wire.series import service_of
 
@@ -107,11 +107,11 @@ class Mute:
         """Return whether a scope, expanded by :func:`expand_scope`, lies inside this mute's scope."""
         return all(key in full_scope and fnmatchcase(full_scope[key], pattern) for key, pattern in self.scope.items())
 
-    def applies_to(self, incident: Incident, full_scope: Mapping[str, str]) -> bool:
-        """Return whether this mute covers the incident's severity, operations and entire scope."""
-        if SEVERITY_ORDER.index(incident.severity) > SEVERITY_ORDER.index(self.severity):
+    def applies_to(self, severity: Severity, operations: Collection[str], full_scope: Mapping[str, str]) -> bool:
+        """Return whether this mute covers an incident's severity, operations and entire scope."""
+        if SEVERITY_ORDER.index(severity) > SEVERITY_ORDER.index(self.severity):
             return False
-        if self.operations and not set(incident.operations) <= set(self.operations):
+        if self.operations and not set(operations) <= set(self.operations):
             return False
         return self.covers(full_scope)
 

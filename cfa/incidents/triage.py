@@ -8,14 +8,17 @@ operator actions, so a replay reproduces it.
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from math import inf
 from typing import Any
 
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.actions import OperatorAction
-from cfa.incidents.incident import EventName, Incident, IncidentEvent, Notify, TimelineEntry
+from cfa.incidents.incident import AffectedService, EventName, Incident, IncidentEvent, Notify, Severity, TimelineEntry
+from cfa.incidents.notification import REMINDER
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
+from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory
 
 ScopeExpander = Callable[[Mapping[str, str]], Mapping[str, str]]
 """A function that adds the enclosing scopes to a scope (:func:`cfa.incidents.silence.expand_scope`)."""
@@ -39,6 +42,7 @@ class TriagedIncident:
     * ``wants``: true if the incident deserves a page, even if a mute holds that page back.
     * ``told``: true if people were paged and the incident is not resolved yet.
     * ``told_at``: when people were paged.
+    * ``reminded_at``: when an unacknowledged page was last repeated.
     * ``hushed``: the times of pages that a mute held back.
     * ``entries``: the timeline entries added by triage.
     * ``signatures``: the records of operators closing the incident by hand.
@@ -48,6 +52,7 @@ class TriagedIncident:
     wants: bool = False
     told: bool = False
     told_at: float | None = None
+    reminded_at: float = 0.0
     acknowledged_at: float | None = None
     acknowledged_by: str | None = None
     muted_by: tuple[str, ...] = ()
@@ -86,12 +91,18 @@ class Triage:
 
     ``expand_scope`` adds the enclosing scopes to a scope, such as a router's zone. ``explaining_incidents`` takes an
     incident and a time, and returns the ids of other incidents that have already paged for the same failures. Such
-    incidents hold back its page just as a mute does.
+    incidents hold back its page just as a mute does. ``is_failing`` returns false for an open incident that only waits
+    for its recovery to last. ``inventory`` has the services' reminder intervals.
     """
 
     def __init__(
-        self, expand_scope: ScopeExpander, explaining_incidents: ExplainingIncidents = lambda _, __: ()
+        self,
+        expand_scope: ScopeExpander,
+        explaining_incidents: ExplainingIncidents = lambda _, __: (),
+        is_failing: Callable[[Incident], bool] = lambda _: True,
+        inventory: Inventory | None = None,
     ) -> None:
+        self._is_failing, self._services = is_failing, inventory.services if inventory else {}
         self._expand_scope, self._explaining_incidents = expand_scope, explaining_incidents
         self.applied = 0
         """The sequence number of the last action applied."""
@@ -101,7 +112,7 @@ class Triage:
     # --- Events from the detectors ---
 
     def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
-        """Return the events with mutes applied, followed by events for incidents that became muted or unmuted."""
+        """Return the events with mutes applied, followed by reminders and changes of muting."""
         processed = [self._process_event(event) for event in events]
         return [*processed, *self.recheck_mutes(at)]
 
@@ -118,7 +129,7 @@ class Triage:
         triaged.incident = incident
         if event.event == "reopened":
             triaged.told_at = None
-        if event.notify == "trigger":
+        if event.notify == "trigger" or event.event == "reopened":
             # If this event widens the incident beyond its mute, it must page.
             triaged.muted_by = self._find_muting_ids(triaged, event.at)
         name, notify = self._choose_notification(triaged, event)
@@ -141,6 +152,8 @@ class Triage:
         if event.event in ("closed", "folded"):
             was_paged, triaged.told, triaged.wants = triaged.told, False, False
             return event.event, "resolve" if was_paged else None
+        if event.event == "reopened" and event.notify == "update" and not muted:  # a return, announced without a page
+            triaged.told = True
         return event.event, event.notify if triaged.told and not muted else None
 
     def _mark_paged(self, triaged: TriagedIncident, at: float) -> None:
@@ -156,7 +169,7 @@ class Triage:
         return [mute.window(at) for mute in self.mutes.values() if mute.is_active(at)]
 
     def recheck_mutes(self, at: float) -> list[IncidentEvent]:
-        """Return events for open incidents that became muted or unmuted; a page that was held back is sent at once."""
+        """Return reminders, and events for incidents that became muted or unmuted. A held-back page is then sent."""
         if not (self.mutes or self.incidents):
             return []
         events = []
@@ -164,8 +177,10 @@ class Triage:
             if triaged.incident.state != "open":
                 continue
             muting = self._find_muting_ids(triaged, at)
-            if muting != triaged.muted_by:
+            # A page that a mute held back stays held until its service fails again.
+            if muting != triaged.muted_by and (muting or self._is_failing(triaged.incident)):
                 events += self._change_muting(triaged, muting, at)
+            events += self._remind(triaged, at)
         self._prune(at)
         return events
 
@@ -175,12 +190,30 @@ class Triage:
             return []
         name: EventName = "muted" if muting else "unmuted"
         reason = self._mute_reason(muting) if muting else self._unmute_reason(before, at)
-        if muting or not triaged.wants:
+        is_handled = triaged.acknowledged_at is not None and reason != "broader_than_silence"
+        if muting or is_handled or not triaged.wants:
             triaged.add_entry(name, at, reason, note=", ".join(muting or before))
             return [self._build_event(triaged, name, at, reason)]
         self._mark_paged(triaged, at)
         triaged.add_entry("paged", at, reason, note=f"was muted by {', '.join(before)}")
         return [self._build_event(triaged, "paged", at, reason, "trigger")]
+
+    def _remind(self, triaged: TriagedIncident, at: float) -> list[IncidentEvent]:
+        """Repeat a page that nobody has acknowledged, at the shortest interval that one of its services asks for."""
+        incident = triaged.incident
+        if not triaged.told or triaged.muted_by or triaged.acknowledged_at is not None:
+            return []
+        names = [part.service for part in incident.affected if part.state == "failing"] or [
+            incident.scope.get("service", "")
+        ]
+        intervals = [
+            self._services[name].remind_seconds if name in self._services else DEFAULT_REMIND_SECONDS for name in names
+        ]
+        since = max(triaged.reminded_at, triaged.told_at or incident.opened_at)
+        if at - since < min(filter(None, intervals), default=inf) or not self._is_failing(incident):
+            return []
+        triaged.reminded_at = at
+        return [self._build_event(triaged, "updated", at, REMINDER, "update")]
 
     def _mute_reason(self, names: tuple[str, ...]) -> str:
         mutes = [self.mutes[name] for name in names if name in self.mutes]
@@ -203,9 +236,24 @@ class Triage:
         """
         incident = triaged.incident
         others = () if triaged.told else self._explaining_incidents(incident, at)
+        if not self.mutes:
+            return tuple(sorted(others))
+        if not incident.affected:
+            return tuple(sorted([*others, *self._covering(incident.scope, incident.severity, incident.operations, at)]))
+        parts = [part for part in incident.affected if part.state != "recovered"] or incident.affected
+        by_service = [self.mutes_covering(part, incident.severity, at) for part in parts]
+        return tuple(sorted({name for names in by_service for name in names})) if all(by_service) else ()
+
+    def mutes_covering(self, part: AffectedService, severity: Severity, at: float) -> list[str]:
+        """Return the ids of the active mutes that cover one service's part in an incident about checks."""
+        return self._covering({"service": part.service, **part.scope}, severity, ("read",), at)
+
+    def _covering(
+        self, scope: Mapping[str, str], severity: Severity, operations: tuple[str, ...], at: float
+    ) -> list[str]:
         mutes = self.active_mutes(at)
-        full_scope = self._expand_scope(incident.scope) if mutes else {}
-        return tuple(sorted([*others, *(mute.id for mute in mutes if mute.applies_to(incident, full_scope))]))
+        full_scope = self._expand_scope(scope) if mutes else {}
+        return [mute.id for mute in mutes if mute.applies_to(severity, operations, full_scope)]
 
     def is_redundancy_reduced(self, scope: Mapping[str, str], at: float) -> bool:
         """Return whether something outside ``scope`` is under maintenance, leaving less to fall back on."""

@@ -21,6 +21,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import MAX_NODES
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.observation import Connection, Observation, OperationClass
 from fivenines_core.wire.series import Series, service_of
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX
@@ -148,6 +149,7 @@ class Cube:
         self.observer: NDArray[np.int32] = np.zeros(256, np.int32)
         self.side: NDArray[np.int8] = np.zeros(256, np.int8)
         self.fresh: NDArray[np.bool_] = np.zeros(256, np.bool_)
+        self.is_check: NDArray[np.bool_] = np.zeros(256, np.bool_)
         self.multi_partition: NDArray[np.bool_] = np.zeros(256, np.bool_)
         """True for paths whose requests touch several partitions, with no single one known to be at fault."""
 
@@ -181,6 +183,7 @@ class Cube:
         )
         self.side[index] = path.side
         self.fresh[index] = path.connection == Connection.FRESH
+        self.is_check[index] = is_check(path.operation)
         self.multi_partition[index] = path.operation in MULTI_PARTITION_OPERATIONS and path.partition is None
         return index
 
@@ -190,6 +193,7 @@ class Cube:
         self.observer = np.concatenate([self.observer, np.zeros(extra, np.int32)])
         self.side = np.concatenate([self.side, np.zeros(extra, np.int8)])
         self.fresh = np.concatenate([self.fresh, np.zeros(extra, np.bool_)])
+        self.is_check = np.concatenate([self.is_check, np.zeros(extra, np.bool_)])
         self.multi_partition = np.concatenate([self.multi_partition, np.zeros(extra, np.bool_)])
 
     def node_mask(self, node: int, path_indices: NDArray[np.int32]) -> NDArray[np.bool_]:

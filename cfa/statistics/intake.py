@@ -93,7 +93,12 @@ class CanaryStatistics:
         for second in sorted({int(p.at) for p in groups}):
             self.windows.add(second, self._counts_by_node([p for p in groups if int(p.at) == second]))
         self._update_matrix(entry, readings)
-        self._update_evidence(recent, entry.host, now)
+        self._update_evidence([group for group in recent if not self.cube.is_check[group.path_index]], entry.host, now)
+
+    def without_checks(self, rows: Rows) -> Rows:
+        """Return the rows about DynamoDB tables. Checks have a detector of their own, and add nothing to the evidence."""
+        is_check = self.cube.is_check.take(rows["place"])
+        return rows.compress(~is_check) if is_check.any() else rows
 
     def exclude(self, readings: Iterable[Reading]) -> None:
         """Mark counts that were excluded in the ledger as excluded in the windows too; negative counts undo that."""
@@ -156,7 +161,7 @@ class CanaryStatistics:
             confirm=group.confirm,
         )
         failure = group.failure
-        if failure is not None and group.bad:
+        if failure is not None and group.bad and not self.cube.is_check[group.path_index]:
             self.attempts.failures.append(
                 FailedAttempt(
                     sequence=sequence,

@@ -71,16 +71,16 @@ def test_a_mute_explains_only_what_lies_wholly_inside_it(
     muted: dict[str, str], scope: dict[str, str], explained: bool
 ) -> None:
     """zone=az1 explains the zone, an endpoint in it and its router, never the region or an endpoint everywhere."""
-    assert mute(muted).applies_to(incident(scope=scope), place(scope)) is explained
+    assert mute(muted).applies_to("page", ("read", "write"), place(scope)) is explained
 
 
 def test_a_mute_of_writes_or_of_tickets_explains_no_more_than_that() -> None:
     """Reads beside the writes, or a page instead of a ticket, are more than was muted."""
     one = incident(operations=("write",), severity="ticket")
     narrow = mute({"zone": "az1"}, operations=("write",), severity="ticket")
-    assert narrow.applies_to(one, place(one.scope))
-    assert not narrow.applies_to(replace(one, operations=("read", "write")), place(one.scope))
-    assert not narrow.applies_to(replace(one, severity="page"), place(one.scope))
+    assert narrow.applies_to(one.severity, one.operations, place(one.scope))
+    assert not narrow.applies_to(one.severity, ("read", "write"), place(one.scope))
+    assert not narrow.applies_to("page", one.operations, place(one.scope))
 
 
 @pytest.mark.parametrize(

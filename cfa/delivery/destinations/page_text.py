@@ -6,14 +6,16 @@ service. Its finding is the kind of failure, such as ``outage`` or ``slow``.
 """
 
 import datetime as dt
+from collections.abc import Iterator
 
 from cfa.detectors.store.finding import FINDING_TEXTS
 from cfa.incidents.formatting import percent
 from cfa.incidents.incident import FailureExample, Incident, RecoveryEvidence
-from cfa.incidents.notification import Notification
+from cfa.incidents.notification import REMINDER, Notification
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
 _LABEL_WIDTH = 13
+MAX_LISTED_SERVICES = 10
 
 MAX_YEARS = 1e9
 """An event rarer than once in this many years is described without a number."""
@@ -80,6 +82,7 @@ def heading(notification: Notification) -> str:
     """Return the label for the kind of message, such as ``PAGE``, ``RESOLVED`` or ``TICKET OVER``."""
     incident = notification.incident
     label = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _HEADINGS[notification.notify]
+    label = "REMINDER" if notification.reason == REMINDER else label
     label = f"{label} OVER" if notification.notify == "ticket" and notification.is_end else label
     return f"TEST {label}" if incident.is_test else label
 
@@ -98,11 +101,15 @@ def page_text(notification: Notification, console_url: str) -> str:
     url = console_url.rstrip("/")
     lines = (*labelled_lines(incident, notification.reason), ("Links", f"{url}/incidents/{incident.id}  {url}/"))
     body = [f"{label:<{_LABEL_WIDTH}}{text}" for label, text in lines]
-    return "\n".join([headline(notification), *body, *_detail_lines(incident, notification)])
+    return "\n".join(
+        [headline(notification), *body, *([] if incident.title else _detail_lines(incident, notification))]
+    )
 
 
 def labelled_lines(incident: Incident, reason: str) -> tuple[tuple[str, str], ...]:
     """Return the label and text of each main line of a page. ``reason`` explains the incident's last change."""
+    if incident.title:
+        return tuple(_check_lines(incident, reason))
     return (
         ("What", _describe_failure(incident)),
         ("Since", _describe_times(incident)),
@@ -118,6 +125,26 @@ def labelled_lines(incident: Incident, reason: str) -> tuple[tuple[str, str], ..
     )
 
 
+def _check_lines(incident: Incident, reason: str) -> Iterator[tuple[str, str]]:
+    """Yield the lines of an incident about checks. Its headline has already said what fails."""
+    if len(incident.affected) > 1:
+        for number, part in enumerate(incident.affected[:MAX_LISTED_SERVICES]):
+            yield (
+                "" if number else "Services",
+                f"{part.service}: {'recovered' if part.state == 'recovered' else part.summary}",
+            )
+        if more := incident.services[MAX_LISTED_SERVICES:]:
+            yield ("", f"and {_join_names(more, limit=100)}")
+    if incident.examples:
+        yield ("What", _describe_example(incident.examples[0]))
+    yield ("Since", utc(incident.first_failure_at))
+    evidence, hosts = incident.evidence, _join_names(incident.witnesses.bad)
+    yield ("How much", f"{evidence.failures:,} of {evidence.attempts:,} attempts failed, from {hosts}")
+    yield ("Budget", f"{percent(evidence.budget_burned)} of the 30-day error budget burned")
+    yield from (("Note", part.note) for part in incident.affected[:MAX_LISTED_SERVICES] if part.note)
+    yield ("Do next", _describe_next_step(incident, reason))
+
+
 def _describe_next_step(incident: Incident, reason: str) -> str:
     if incident.folded_into:
         return f"it is NOT over: it is a part of {incident.folded_into}, which goes on; look there"
@@ -131,6 +158,8 @@ def _describe_next_step(incident: Incident, reason: str) -> str:
 
 def next_step(incident: Incident) -> str:
     """Return the suggested first step, from the most frequent failure reason or else from finding and scope."""
+    if incident.next_steps:
+        return incident.next_steps[0]
     top_reason = max(incident.reasons, key=lambda reason: (incident.reasons[reason], reason), default="")
     for prefix, step in _REASON_STEPS:
         if top_reason.startswith(prefix):

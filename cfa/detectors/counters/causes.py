@@ -19,7 +19,12 @@ A table incident closes later than its cause, because it needs two ten-second ev
 
 def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
     """Return the ``incidents`` that count as causes at ``at`` (UTC seconds), sorted by id."""
-    causes = (_to_cause(incident) for incident in incidents if _is_cause(incident, at))
+    causes = (
+        _to_cause(incident, table)
+        for incident in incidents
+        if _is_cause(incident, at)
+        for table in _tables_of(incident)
+    )
     return tuple(sorted(causes, key=lambda cause: cause.id))
 
 
@@ -28,9 +33,18 @@ def _is_cause(incident: Incident, at: float) -> bool:
     return incident.paged_at is not None and not is_over and incident.category == "availability"
 
 
-def _to_cause(incident: Incident) -> Cause:
-    tables = incident.blast_radius.tables if incident.is_about_services else ()
-    service = incident.scope.get("service") or (tables[0] if len(tables) == 1 else None)
+def _tables_of(incident: Incident) -> tuple[str | None, ...]:
+    """Return the tables or services whose failures an incident can explain; None stands for any."""
+    if incident.affected:
+        return tuple(
+            part.service
+            for part in incident.affected
+            if part.was_due and (part.state != "recovered" or incident.state == "closed")
+        )
+    return (incident.scope.get("table") or incident.scope.get("service"),)
+
+
+def _to_cause(incident: Incident, table: str | None) -> Cause:
     # A failing storage node may lead all partitions of a small table, so it can explain any failure ratio.
     failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * incident.blast_radius.share_of_region
     return Cause(
@@ -38,5 +52,5 @@ def _to_cause(incident: Incident) -> Cause:
         began_at=incident.first_failure_at,
         operations=incident.operations,
         share=float(f"{failure_ratio:.2g}"),  # rounded so that it does not change at every tick
-        table=incident.scope.get("table") or service,
+        table=table,
     )

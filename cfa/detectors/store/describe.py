@@ -19,7 +19,7 @@ from cfa.detectors.store.recovery import failure_ratio_upper_bound
 from cfa.detectors.store.scan import scope_mask
 from cfa.detectors.store.server_view import failures_reaching_servers, is_unanswered, side_of
 from cfa.detectors.store.service_summary import failure_headline, services_of
-from cfa.incidents.formatting import percent, time_of_day
+from cfa.incidents.formatting import join_names, percent, time_of_day
 from cfa.incidents.incident import (
     BlastRadius,
     FailureExample,
@@ -141,16 +141,17 @@ def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails
         witnesses=seen_by,
         servers=servers,
         reasons=dict(sorted(counts.reasons.items(), key=lambda item: (-item[1], item[0]))),
-        examples=msgspec.convert(counts.examples, tuple[FailureExample, ...], from_attributes=True),
+        examples=_examples(alert),
         blast_radius=blast_radius(alert, context),
     )
 
 
+def _examples(alert: ProbeAlert) -> tuple[FailureExample, ...]:
+    return msgspec.convert(alert.tally.examples, tuple[FailureExample, ...], from_attributes=True)
+
+
 def _assess_servers(alert: ProbeAlert, scope: Mapping[str, str], context: EvaluationContext) -> ServerAssessment:
-    """Return the status of the servers in scope; unknown for checks, whose servers are not scraped."""
-    operations = {context.cube.paths[path_index].operation for path_index in alert.tally.failed_places}
-    if operations == {"check"}:
-        return ServerAssessment(detail="none that this service runs on is scraped")
+    """Return the status of the servers in scope."""
     # Every router serves these scopes. If the requests got no response, the errors of a router that has its own
     # incident are unrelated to them, so that router's counts are left out.
     exclude_others = alert.kind in ("endpoint", "table", "partition") and is_unanswered(alert.tally.phases)
@@ -242,14 +243,14 @@ def build_summary(
     since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
     statistics = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
     paths = [context.cube.paths[path_index] for path_index in alert.tally.failed_places]
-    zones = _join_names(_sorted_names(path.observer_zone for path in paths))
+    zones = join_names(_sorted_names(path.observer_zone for path in paths))
     if not KINDS[alert.kind].pages:
         parts = [
             f"Only {_describe_scope(alert, context)} see {operations} fail{connection_text}: {statistics} since {since} UTC"
         ]
     elif services_of(paths):
         headline = failure_headline(
-            scope_of(context.cube.nodes[alert.node]), paths, alert.tally.reasons, alert.tally.examples
+            scope_of(context.cube.nodes[alert.node]), paths, alert.tally.reasons, _examples(alert)
         )
         parts = [f"{headline}, {percent(evidence.share)} since {since}", f"{statistics} by canaries in {zones}"]
     else:
@@ -261,7 +262,7 @@ def build_summary(
     if seen_by.good:
         parts.append(f"not seen by {', '.join(seen_by.good)}")
     if context.silent_zones:
-        parts.append(f"no word from canaries in {_join_names(context.silent_zones)}")
+        parts.append(f"no word from canaries in {join_names(context.silent_zones)}")
     if servers.verdict != "unknown":
         parts.append(f"servers {servers.verdict}: {servers.detail}")
     return "; ".join(parts)
@@ -288,8 +289,3 @@ def _describe_scope(alert: ProbeAlert, context: EvaluationContext) -> str:
 
 def _sorted_names(values: Iterable[str | None]) -> tuple[str, ...]:
     return tuple(sorted({v for v in values if v}))
-
-
-def _join_names(names: Iterable[str]) -> str:
-    names = list(names)
-    return names[0] if len(names) == 1 else ", ".join(names[:-1]) + f" and {names[-1]}" if names else "nowhere"

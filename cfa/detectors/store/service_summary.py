@@ -1,25 +1,15 @@
-"""Build the headline for a failure of the user's own service: where it fails, how, and on which request (pure).
+"""Build the headline for a failure of a ``dynamodb:`` service: where it fails, how, and on which request (pure).
 
-For example: ``shop, az1 (10.0.1.5): HTTP 500 on POST /orders``. The incident summary starts with it, and so do pages,
+For example: ``orders, az1 (10.0.1.5): HTTP 500 on orders``. The incident summary starts with it, and so do pages,
 mails, the status and the console.
 """
 
-import re
 from collections.abc import Collection, Iterable, Mapping
 
-from cfa.statistics.attempts import FailedAttempt
+from cfa.incidents.headline import describe_request, describe_response
+from cfa.incidents.incident import FailureExample
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.wire.series import service_of
-
-REASON_TEXTS: tuple[tuple[str, str], ...] = (
-    ("dns_", "the name does not resolve"),
-    ("connect_refused", "connection refused"),
-    ("connect_timeout", "no connection in time"),
-    ("deadline", "no answer in time"),
-)
-"""Descriptions by failure reason prefix; other reasons are readable as they are."""
-
-_URL = re.compile(r"(\S+) https?://[^/]+(/.*)?")
 
 
 def services_of(paths: Iterable[AttemptPath]) -> frozenset[str]:
@@ -32,16 +22,16 @@ def failure_headline(
     scope: Mapping[str, str],
     paths: Collection[AttemptPath],
     reasons: Mapping[str, int],
-    failures: Collection[FailedAttempt],
+    failures: Collection[FailureExample],
 ) -> str:
     """Return the headline, without statistics. ``paths`` covers all failures; ``failures`` holds some examples."""
     top_reason = max(reasons, key=lambda reason: (reasons[reason], reason), default="")
     example = next((f for f in failures if f.reason == top_reason), None)
-    return f"{_describe_location(scope, paths, failures)}: {_describe_response(top_reason, example)}{_describe_request(failures)}"
+    return f"{_describe_location(scope, paths, failures)}: {describe_response(top_reason, example)}{describe_request(failures)}"
 
 
 def _describe_location(
-    scope: Mapping[str, str], paths: Collection[AttemptPath], failures: Collection[FailedAttempt]
+    scope: Mapping[str, str], paths: Collection[AttemptPath], failures: Collection[FailureExample]
 ) -> str:
     """Return the service names, plus the zone and address if all failures share them."""
     services = sorted(services_of(paths))
@@ -53,19 +43,3 @@ def _describe_location(
     zone = scope.get("zone") or (next(iter(zones)) if len(zones) == 1 else None)
     address = next(iter(addresses)) if len(addresses) == len(routers) == 1 else None
     return name + (f", {zone}" if zone else "") + (f" ({address})" if address else "")
-
-
-def _describe_response(reason: str, failure: FailedAttempt | None) -> str:
-    if failure is not None and failure.status is not None and reason.startswith(("unexpected_status", "http_")):
-        return f"HTTP {failure.status}"
-    return next((text for prefix, text in REASON_TEXTS if reason.startswith(prefix)), reason.replace("_", " "))
-
-
-def _describe_request(failures: Collection[FailedAttempt]) -> str:
-    """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
-    checks = {f.asked or f.endpoint for f in failures}
-    if len(checks) != 1:
-        return f" on {len(checks)} checks" if checks else ""
-    (request,) = checks
-    url = _URL.fullmatch(request)
-    return f" on {url[1]} {url[2] or '/'}" if url else f" on {request}"

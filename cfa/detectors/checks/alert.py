@@ -1,0 +1,160 @@
+"""Define a service's alerts and the table of their states (pure).
+
+An *outage* alert is about a service that is down or fails often. A *chronic* alert is about a low failure rate that
+lasts. A *location* alert is about a minority of locations that cannot reach the service. A service has at most one
+alert of each kind, and one for each location. :mod:`cfa.detectors.checks.groups` turns alerts into incidents.
+"""
+
+from enum import StrEnum
+from types import MappingProxyType
+from typing import Literal
+
+import msgspec
+
+from cfa.incidents.incident import FailureExample, Severity
+
+AlertKind = Literal["outage", "chronic", "location"]
+TargetKey = tuple[str, str]
+"""A check and an address. The address is empty if the check has only one, or if its name did not resolve."""
+
+RECOVERY_SECONDS = 10.0
+MAX_EXAMPLES = 5
+MAX_ENDPOINTS = 64
+
+
+class AlertState(StrEnum):
+    """The state of an alert. A pending alert is down, but not yet for long enough to notify anyone."""
+
+    HEALTHY = "healthy"
+    PENDING = "pending"
+    FIRING = "firing"
+
+
+class Signal(StrEnum):
+    """An input of the state machine. RECOVERED means up for the alert's whole ``recovery_seconds``."""
+
+    DOWN = "down"
+    UP = "up"
+    DUE = "due"
+    RECOVERED = "recovered"
+
+
+TRANSITIONS: MappingProxyType[tuple[AlertState, Signal], AlertState] = MappingProxyType(
+    {
+        (AlertState.HEALTHY, Signal.DOWN): AlertState.PENDING,
+        (AlertState.HEALTHY, Signal.DUE): AlertState.FIRING,
+        (AlertState.PENDING, Signal.UP): AlertState.HEALTHY,
+        (AlertState.PENDING, Signal.DUE): AlertState.FIRING,
+        (AlertState.FIRING, Signal.RECOVERED): AlertState.HEALTHY,
+    }
+)
+"""The next state by state and signal. Any other pair changes nothing; in particular, no signal stands for "unknown"."""
+
+
+class Failure(msgspec.Struct, frozen=True):
+    """One failed probe. ``is_planned`` is false for a retry."""
+
+    target: TargetKey
+    location: str
+    is_planned: bool
+    is_wrong_response: bool
+    phase: str | None
+    example: FailureExample
+
+
+class AlertCounts(msgspec.Struct):
+    """The results that an alert has seen, retries included.
+
+    ``endpoints`` holds the ``IP:port`` of failures, ``examples`` the latest failure of each of a few checks and
+    reasons, and ``successes_since`` the successes after the latest failure.
+    """
+
+    failures: int = 0
+    attempts: int = 0
+    planned_failures: int = 0
+    wrong_responses: int = 0
+    successes_since: int = 0
+    last_failure_at: float = 0.0
+    reasons: dict[str, int] = {}
+    phases: dict[str, int] = {}
+    checks: dict[str, int] = {}
+    locations: dict[str, int] = {}
+    failing_hosts: dict[str, int] = {}
+    succeeding_hosts: dict[str, int] = {}
+    endpoints: list[str] = []
+    examples: list[FailureExample] = []
+
+    def add_failure(self, failure: Failure, count: int = 1) -> None:
+        """Count a failed probe, or several that failed alike."""
+        example = failure.example
+        self.failures, self.attempts, self.successes_since = self.failures + count, self.attempts + count, 0
+        self.planned_failures += count * failure.is_planned
+        self.wrong_responses += count * failure.is_wrong_response
+        self.last_failure_at = max(self.last_failure_at, example.at)
+        for counts, name in (
+            (self.reasons, example.reason),
+            (self.phases, failure.phase or ""),
+            (self.checks, failure.target[0]),
+            (self.locations, failure.location),
+            (self.failing_hosts, example.host),
+        ):
+            counts[name] = counts.get(name, 0) + count
+        if example.address and example.address not in self.endpoints:
+            self.endpoints = [*self.endpoints[1 - MAX_ENDPOINTS :], example.address]
+        others = [old for old in self.examples if (old.endpoint, old.reason) != (example.endpoint, example.reason)]
+        self.examples = [example, *others][:MAX_EXAMPLES]
+
+    def add_successes(self, count: int, host: str) -> None:
+        """Count successful probes."""
+        self.attempts += count
+        self.successes_since += count
+        self.succeeding_hosts[host] = self.succeeding_hosts.get(host, 0) + count
+
+
+class Alert(msgspec.Struct, kw_only=True):
+    """One problem of one service.
+
+    ``targets`` are those that have failed and not yet recovered, and ``scope`` names the narrowest thing that holds
+    them. ``is_failing`` is false while the alert only waits for its recovery to last. ``down_seconds`` is the length of
+    the current unbroken outage. ``is_partial`` marks an outage alert that fired because a part of the probes failed.
+
+    ``incident_id`` is set once the alert belongs to an incident. ``is_return`` marks an outage that came back soon
+    after it was resolved and has not paged again. ``ended_at`` is the time from which the service was up again, and
+    ``end_reason`` says why the alert ended. ``note`` is a remark for the message.
+    """
+
+    service: str
+    kind: AlertKind
+    started_at: float
+    location: str = ""
+    severity: Severity = "page"
+    state: AlertState = AlertState.HEALTHY
+    reason: str = ""
+    targets: list[TargetKey] = []
+    scope: dict[str, str] = {}
+    counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
+    is_failing: bool = True
+    is_partial: bool = False
+    down_seconds: float = 0.0
+    recovery_seconds: float = RECOVERY_SECONDS
+    incident_id: str | None = None
+    is_return: bool = False
+    has_fired: bool = False
+    ended_at: float | None = None
+    end_reason: str = ""
+    note: str = ""
+
+    @property
+    def key(self) -> str:
+        """The name of the alert among those of its service."""
+        return alert_key(self.kind, self.location)
+
+    def signal(self, signal: Signal) -> None:
+        """Move to the next state."""
+        self.state = TRANSITIONS.get((self.state, signal), self.state)
+        self.has_fired |= self.state is AlertState.FIRING
+
+
+def alert_key(kind: AlertKind, location: str = "") -> str:
+    """Return the name of an alert among those of its service."""
+    return f"{kind}/{location}" if location else kind

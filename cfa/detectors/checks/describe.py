@@ -1,0 +1,239 @@
+"""Build the details of an incident from the alerts of its services (pure)."""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Literal
+
+from cfa.detectors.checks.alert import MAX_EXAMPLES, Alert, AlertState
+from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED
+from cfa.detectors.store.finding import FailureBreakdown, classify_failure
+from cfa.detectors.store.recovery import failure_ratio_upper_bound
+from cfa.detectors.store.server_view import side_of
+from cfa.incidents.formatting import duration, join_names, percent, time_of_day
+from cfa.incidents.headline import describe_request, describe_response
+from cfa.incidents.incident import (
+    AffectedService,
+    BlastRadius,
+    FailureExample,
+    IncidentEvidence,
+    IncidentObservers,
+    RecoveryEvidence,
+    ServerAssessment,
+)
+from cfa.incidents.lifecycle import IncidentDetails
+from cfa.statistics.objective import Objective, jeffreys_interval
+from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
+
+NO_SERVERS = ServerAssessment(detail="none that this service runs on is scraped")
+MAX_NAMES = 3
+"""A title names this many services, and counts them if there are more."""
+
+NEXT_STEPS: tuple[tuple[str, str], ...] = (
+    ("dns_", "check the name's DNS records and name servers"),
+    ("certificate_", "renew or roll back the certificate"),
+    ("tls_", "check the certificate and the TLS settings"),
+    ("connect_", "check that it is running and reachable"),
+    ("deadline", "check its load and its dependencies"),
+    ("", "check its log and its last deployment"),
+)
+"""The first step by the prefix of the most frequent failure reason."""
+
+
+def affected_service(alert: Alert, summary: str = "") -> AffectedService:
+    """Return a service's part in an incident. A ticket waits for no ``page_after`` of the services that it names."""
+    state: Literal["pending", "failing", "recovered"] = "recovered" if alert.state is AlertState.HEALTHY else "failing"
+    if alert.state is AlertState.PENDING and alert.kind == "outage":
+        state = "pending"
+    checks = tuple(sorted({check for check, _ in alert.targets} or alert.counts.checks))
+    return AffectedService(
+        service=alert.service,
+        state=state,
+        scope=alert.scope,
+        checks=checks,
+        summary=summary,
+        was_due=alert.has_fired or alert.kind != "outage",
+        note=alert.note,
+    )
+
+
+class IncidentWriter:
+    """Describes alerts. It needs the inventory for dependencies and error budgets."""
+
+    def __init__(self, region: str, inventory: Inventory, objective: Objective) -> None:
+        self._region, self._inventory, self._objective = region, inventory, objective
+
+    def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
+        """Return the details of an incident with these open and ``ended`` alerts. The open ones set title and scope."""
+        subjects, cause = self._cause_first(alerts or ended)
+        everything = [*subjects, *(ended if alerts else ())]
+        reasons, evidence = _total(alert.counts.reasons for alert in everything), self._evidence(everything)
+        phases: dict[str | None, int] = {
+            name or None: count for name, count in _total(alert.counts.phases for alert in everything).items()
+        }
+        wrong = sum(alert.counts.wrong_responses for alert in everything)
+        breakdown = FailureBreakdown(
+            kind="observer_zone" if subjects[0].location else "service",
+            failures=evidence.failures,
+            wrong=wrong,
+            phases=phases,
+            reasons=reasons,
+            router_outcomes={},
+        )
+        services = tuple(alert.service for alert in everything)
+        checks = tuple(sorted({check for alert in everything for check in alert.counts.checks}))
+        succeeding = _total(alert.counts.succeeding_hosts for alert in everything)
+        scope = self._scope(subjects)
+        title = _title(subjects, cause, scope)
+        details = IncidentDetails(
+            scope=scope,
+            finding=classify_failure(breakdown, NO_SERVERS),
+            operations=("read",),
+            side=side_of(NO_SERVERS, phases),
+            first_failure_at=min(alert.started_at for alert in everything),
+            summary=_summary(title, subjects, everything, evidence),
+            evidence=evidence,
+            witnesses=IncidentObservers(bad=evidence.hosts, good=tuple(sorted(set(succeeding) - set(evidence.hosts)))),
+            servers=NO_SERVERS,
+            reasons=reasons,
+            examples=tuple(_examples(subjects)[:MAX_EXAMPLES]),
+            blast_radius=BlastRadius(endpoints=checks, operations=("check",), tables=tuple(sorted(services))),
+            title=title,
+            services=services,
+            checks=checks,
+            next_steps=(_next_step(subjects, cause),),
+            affected=tuple(affected_service(alert, _how_it_fails([alert])) for alert in everything),
+        )
+        if not alerts and all(alert.end_reason in (RECOVERED, BLIP, LEARNED_LATE) for alert in ended):
+            details["recovery"] = _recovery(ended)
+        return details
+
+    def _cause_first(self, alerts: Sequence[Alert]) -> tuple[list[Alert], Alert | None]:
+        """Sort alerts by how many of the others need their service, and return the one that all others need, if any."""
+        dependents = Counter(name for alert in alerts for name in self._inventory.needed_by(alert.service))
+        ordered = sorted(alerts, key=lambda alert: (-dependents[alert.service], alert.service))
+        is_cause = len(alerts) > 1 and dependents[ordered[0].service] == len(alerts) - 1 and not ordered[0].location
+        return ordered, ordered[0] if is_cause else None
+
+    def _scope(self, alerts: Sequence[Alert]) -> dict[str, str]:
+        if all(alert.scope == alerts[0].scope for alert in alerts):
+            return alerts[0].scope
+        zones = {alert.scope.get("zone", "") for alert in alerts}
+        return {"zone": min(zones)} if len(zones) == 1 and min(zones) else {"region": self._region}
+
+    def _evidence(self, alerts: Sequence[Alert]) -> IncidentEvidence:
+        failures, attempts = (
+            sum(alert.counts.failures for alert in alerts),
+            sum(alert.counts.attempts for alert in alerts),
+        )
+        low, high = jeffreys_interval(failures, attempts) if attempts else (0.0, 0.0)
+        return IncidentEvidence(
+            failures=failures,
+            attempts=attempts,
+            share=failures / max(1, attempts),
+            share_low=low,
+            share_high=high,
+            hosts=tuple(sorted({host for alert in alerts for host in alert.counts.failing_hosts})),
+            budget_burned=max(map(self._budget_burned, alerts)),
+        )
+
+    def _budget_burned(self, alert: Alert) -> float:
+        """Return the fraction of its own service's budget that an alert has spent."""
+        service, counts = self._inventory.services.get(alert.service), alert.counts
+        if service is not None and service.budget_failures:
+            return counts.planned_failures / service.budget_failures
+        failing_seconds = (
+            max(0.0, counts.last_failure_at - alert.started_at) * counts.failures / max(1, counts.attempts)
+        )
+        return failing_seconds / (max(1e-12, self._objective.allowed(alert.service)) * BUDGET_SECONDS)
+
+
+def _total(counts: Iterable[dict[str, int]]) -> dict[str, int]:
+    """Add up counts by name, and sort them with the most frequent first."""
+    total = Counter[str]()
+    for by_name in counts:
+        total.update(by_name)
+    return dict(sorted(total.items(), key=lambda item: (-item[1], item[0])))
+
+
+def _examples(alerts: Sequence[Alert]) -> list[FailureExample]:
+    """Return each service's latest failure first, and then the others."""
+    return [
+        alert.counts.examples[rank]
+        for rank in range(MAX_EXAMPLES)
+        for alert in alerts
+        if rank < len(alert.counts.examples)
+    ]
+
+
+def _how_it_fails(alerts: Sequence[Alert]) -> str:
+    """Return a text such as ``HTTP 500 on POST /orders``."""
+    reason = next(iter(_total(alert.counts.reasons for alert in alerts)), "")
+    examples = _examples(alerts)
+    response = describe_response(reason, next((example for example in examples if example.reason == reason), None))
+    checks = {check for alert in alerts for check, _ in alert.targets}
+    if len(checks) > 1:
+        return f"{response} on {len(checks)} checks"
+    return response + describe_request(
+        [example for example in examples if example.endpoint in checks][:1] or examples[:1]
+    )
+
+
+def _names(alerts: Sequence[Alert]) -> str:
+    return join_names(alert.service for alert in alerts) if len(alerts) <= MAX_NAMES else f"{len(alerts)} services"
+
+
+def _title(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
+    first = alerts[0]
+    if first.location:
+        return f"{first.location} cannot reach {_names(alerts)}: {_how_it_fails(alerts)}"
+    if cause is not None:
+        verb = "fails" if len(alerts) == 2 else "fail"
+        return f"{cause.service}: {_how_it_fails([cause])}, and {_names(alerts[1:])} {verb} with it"
+    if "region" in scope:
+        return f"{_names(alerts)} in region {scope['region']}: {_how_it_fails(alerts)}"
+    addresses = {endpoint.rpartition(":")[0].strip("[]") for alert in alerts for endpoint in alert.counts.endpoints}
+    place = (f", {scope['zone']}" if "zone" in scope else "") + (f" ({min(addresses)})" if len(addresses) == 1 else "")
+    return f"{_names(alerts)}{place}: {_how_it_fails(alerts)}"
+
+
+def _summary(title: str, subjects: Sequence[Alert], everything: Sequence[Alert], evidence: IncidentEvidence) -> str:
+    """Return the title with the failure ratio or the duration, and then clauses with the remaining facts."""
+    started_at, first = min(alert.started_at for alert in everything), subjects[0]
+    if first.ended_at is None:
+        lead = f"{title}, {percent(evidence.share)} since {time_of_day(started_at)}"
+    else:
+        outcome = "back" if first.end_reason in (RECOVERED, BLIP, LEARNED_LATE) else "closed"
+        lead = f"{title}, {outcome} after {duration(max(alert.ended_at or 0.0 for alert in subjects) - started_at)}"
+    locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
+    clauses = [lead, f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}"]
+    if len(subjects) > MAX_NAMES:
+        clauses.append(f"services {', '.join(alert.service for alert in subjects[:20])}{' …' * (len(subjects) > 20)}")
+    if recovered := everything[len(subjects) :]:
+        clauses.append(f"no longer failing: {_names(recovered)}")
+    return "; ".join([*clauses, *(alert.note for alert in subjects[:MAX_NAMES] if alert.note)])
+
+
+def _next_step(alerts: Sequence[Alert], cause: Alert | None) -> str:
+    if location := alerts[0].location:
+        return f"check the network of {location}; other locations succeed"
+    if len(alerts) > 1 and cause is None:
+        shared = set.intersection(*(set(alert.counts.endpoints) for alert in alerts))
+        return (
+            f"check {min(shared)}, which they share"
+            if shared
+            else "they failed at the same time; check what they share"
+        )
+    reason = next(iter(_total([alerts[0].counts.reasons])), "")
+    step = next(step for prefix, step in NEXT_STEPS if reason.startswith(prefix))
+    return f"start with {cause.service}: {step}" if cause else step
+
+
+def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:
+    successes = sum(alert.counts.successes_since for alert in alerts)
+    return RecoveryEvidence(
+        last_failure_at=max(alert.counts.last_failure_at for alert in alerts),
+        quiet_seconds=min(alert.recovery_seconds if alert.has_fired else 0.0 for alert in alerts),
+        successes=successes,
+        hosts=tuple(sorted({host for alert in alerts for host in alert.counts.succeeding_hosts})),
+        share_at_most=failure_ratio_upper_bound(successes),
+    )

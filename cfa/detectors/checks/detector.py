@@ -1,0 +1,214 @@
+"""Pass the results of checks to one monitor for each service, and their alerts on to grouping (pure)."""
+
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.detectors.checks.alert import Alert, Failure
+from cfa.detectors.checks.describe import IncidentWriter
+from cfa.detectors.checks.groups import GroupsState, IncidentGroups
+from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
+from cfa.detectors.checks.status import ServiceStatus
+from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
+from cfa.incidents.triage import Triage
+from cfa.statistics.objective import Objective
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.subject import Subject, subject_of
+from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
+from fivenines_core.wire.series import FeedEntry, Reading
+
+EVALUATION_SECONDS = 0.5
+PRUNE_SECONDS = 600.0
+FEED_GAP_SECONDS = 5.0
+"""Canaries report every second, so a longer silence means that they or the collector were away."""
+
+
+class _StoredState(msgspec.Struct):
+    monitors: dict[str, MonitorState] = {}
+    groups: GroupsState = msgspec.field(default_factory=GroupsState)
+    reported_at: float = 0.0
+    evaluated_at: float = 0.0
+    pruned_at: float = 0.0
+    watched_since: float = 0.0
+
+
+class CheckDetector:
+    """The detector for checks. A healthy service costs only the recording of its results."""
+
+    def __init__(
+        self, config: CfaConfig, triage: Triage, burn_severity: Callable[[str], Severity | None] = lambda _: None
+    ) -> None:
+        self._inventory = config.inventory
+        self._objective = Objective(config.objectives.default, config.objectives.tables)
+        false_pages = config.false_pages_each / max(1, len(config.inventory.services))
+        self._environment = Environment(false_pages, config.removed, burn_severity)
+        self.groups = IncidentGroups(
+            config.inventory, triage, IncidentWriter(config.region, config.inventory, self._objective)
+        )
+        self._monitors: dict[str, ServiceMonitor] = {}
+        self._active: dict[str, ServiceMonitor] = {}
+        """The monitors that are not quiet."""
+        self._reported_at = self._evaluated_at = self._pruned_at = 0.0
+
+    def monitor(self, name: str) -> ServiceMonitor:
+        """Return a service's monitor, creating it if it is new."""
+        return self._monitors.get(name) or self._add_monitor(name, MonitorState())
+
+    def _add_monitor(self, name: str, state: MonitorState) -> ServiceMonitor:
+        service = self._inventory.services.get(name) or MonitoredService(
+            name=name, objective=1.0 - self._objective.allowed(name)
+        )
+        monitor = self._monitors[name] = ServiceMonitor(service, self._environment, state)
+        if not monitor.is_quiet:
+            self._active[name] = monitor
+        return monitor
+
+    def step(self, entry: FeedEntry, at: float) -> list[IncidentEvent]:
+        """Apply the entry of a trusted canary host, and return the resulting incident events."""
+        if at - self._reported_at > FEED_GAP_SECONDS:
+            self._environment.watched_since = at if self._reported_at else 0.0
+        self._reported_at = at
+        readings, has_failures = entry.readings, any(reading.failures for reading in entry.readings)
+        for reading in sorted(readings, key=lambda reading: reading.at) if has_failures else readings:
+            if subject := subject_of(reading.series):
+                self._ingest(subject, reading, entry.host, at)
+        if at - self._pruned_at >= PRUNE_SECONDS:
+            self._prune(at)
+        is_due = at - self._evaluated_at >= EVALUATION_SECONDS
+        if is_due:
+            self._evaluated_at = at
+            for monitor in self._active.values():
+                monitor.evaluate(at)
+        return self._group(at) if self._active else []
+
+    def _ingest(self, subject: Subject, reading: Reading, host: str, at: float) -> None:
+        monitor, is_planned = self.monitor(subject.service), reading.series.level is Level.ATTEMPT
+        if successes := reading.counts.get(Outcome.SUCCESS):
+            second = float(min(reading.at, int(at)))
+            monitor.record_successes(subject, host, second, successes, is_planned=is_planned, now=at)
+            if len(reading.counts) == 1:
+                return
+        for observation in _failures_of(reading):
+            self._active[subject.service] = monitor
+            monitor.record_failure(subject, _to_failure(subject, observation, host, at, is_planned=is_planned), at)
+
+    def _group(self, at: float) -> list[IncidentEvent]:
+        ended = []
+        for name in sorted(self._active):
+            monitor = self._active[name]
+            ended += monitor.ended
+            monitor.ended = []
+            if monitor.is_quiet:
+                del self._active[name]
+        return self.groups.evaluate(self._alerts(), ended, at)
+
+    def _prune(self, at: float) -> None:
+        self._pruned_at = at
+        self.groups.prune(at)
+        for monitor in self._monitors.values():
+            monitor.prune(at)
+        self._monitors = {
+            name: monitor for name, monitor in self._monitors.items() if monitor.state.checks or name in self._active
+        }
+
+    def _alerts(self) -> list[Alert]:
+        return [alert for name in sorted(self._active) for alert in self._active[name].state.alerts.values()]
+
+    def distrust(self, host: str) -> None:
+        """Stop counting the failures of a canary host that is no longer trusted."""
+        for monitor in self._active.values():
+            monitor.distrust(host)
+
+    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
+        """Close an incident for an operator. There are no events if it is not one of this detector's."""
+        alerts = [alert for alert in self._alerts() if alert.incident_id == incident_id]
+        for alert in alerts:
+            self._monitors[alert.service].close(alert, reason, at)
+        return self._group(at) if alerts else []
+
+    def adopt(self, incident: Incident, alerts: list[Alert], at: float) -> Incident:
+        """Take over an open incident and its alerts from an older snapshot, and return the incident."""
+        for alert in alerts:
+            self._active[alert.service] = self.monitor(alert.service)
+            self._active[alert.service].adopt(alert)
+        return self.groups.adopt(incident, alerts, at)
+
+    def status(self, service: str, at: float) -> ServiceStatus | None:
+        """Return a service's state by its checks, or None if none of them has a result."""
+        monitor = self._monitors.get(service)
+        return monitor.status(at) if monitor else None
+
+    def is_failing(self, incident: Incident) -> bool:
+        """Return whether one of an incident's services fails now, rather than waiting for its recovery to last."""
+        monitors = (self._active[name] for name in incident.services if name in self._active)
+        return any(
+            alert.incident_id == incident.id and alert.is_failing
+            for monitor in monitors
+            for alert in monitor.state.alerts.values()
+        )
+
+    def incidents(self) -> list[Incident]:
+        """Return the open and the recently closed incidents."""
+        return self.groups.incidents(self._alerts())
+
+    def state(self) -> _StoredState:
+        """Return the state to store in a snapshot."""
+        monitors = {name: monitor.stored() for name, monitor in self._monitors.items()}
+        return _StoredState(
+            monitors,
+            self.groups.state,
+            self._reported_at,
+            self._evaluated_at,
+            self._pruned_at,
+            self._environment.watched_since,
+        )
+
+    def load(self, state: Any) -> None:
+        """Restore a decoded :meth:`state`."""
+        stored = msgspec.convert(state, _StoredState)
+        self._monitors, self._active, self.groups.state = {}, {}, stored.groups
+        self._reported_at, self._evaluated_at, self._pruned_at = (
+            stored.reported_at,
+            stored.evaluated_at,
+            stored.pruned_at,
+        )
+        self._environment.watched_since = stored.watched_since
+        for name, monitor_state in stored.monitors.items():
+            self._add_monitor(name, monitor_state)
+
+
+def _failures_of(reading: Reading) -> list[Observation]:
+    """Return a reading's failures in order. If a canary had to drop their details, one stands for each outcome."""
+    series, failures = reading.series, [failure for failure in reading.failures if failure.outcome.is_bad]
+    return sorted(failures, key=lambda failure: failure.at) or [
+        Observation(
+            at=float(reading.at),
+            endpoint=series.endpoint or "",
+            connection=series.connection or Connection.FRESH,
+            operation=series.operation,
+            table=series.table,
+            outcome=outcome,
+            reason=outcome.value,
+        )
+        for outcome, count in reading.counts.items()
+        if count and outcome.is_bad
+    ]
+
+
+def _to_failure(subject: Subject, observation: Observation, host: str, now: float, *, is_planned: bool) -> Failure:
+    example = FailureExample(
+        at=min(float(observation.at), now),
+        host=host,
+        reason=observation.reason,
+        endpoint=subject.check,
+        operation=str(observation.operation),
+        request_id=observation.request_id,
+        address=observation.address,
+        status=observation.status,
+        detail=observation.detail,
+        asked=observation.asked,
+    )
+    is_wrong, phase = observation.outcome is Outcome.WRONG_ANSWER, observation.phase and str(observation.phase)
+    return Failure((subject.check, subject.address or ""), subject.location, is_planned, is_wrong, phase, example)

@@ -1,0 +1,318 @@
+"""Turn the alerts of single services into incidents, so that a common cause pages once (pure).
+
+Grouping only ever merges messages. An alert that fires is announced in the same step: in a new page, in an update of an
+open incident, or not at all if it is silenced or an incident named it a moment ago. Silences apply before grouping, so
+a silenced alert always has an incident of its own.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+
+import msgspec
+
+from cfa.config.policy import KEEP_CLOSED_SECONDS
+from cfa.detectors.checks.alert import Alert, AlertState
+from cfa.detectors.checks.describe import IncidentWriter, affected_service
+from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.lifecycle import (
+    AlarmSignal,
+    Detection,
+    append_event,
+    close_incident,
+    open_incident,
+    reopen_incident,
+    with_details,
+)
+from cfa.incidents.notification import ALREADY_NAMED
+from cfa.incidents.triage import Triage
+from fivenines_core.model.inventory import Inventory
+
+SAME_TIME_SECONDS = 10.0
+UPDATE_SECONDS = 60.0
+RETURN_SECONDS = 1_800.0
+"""An outage that fires again within this time of its end continues the same incident."""
+RETURN_PAGE_SECONDS, RETURN_RECOVERY_SECONDS = 120.0, 600.0
+
+
+class Group(msgspec.Struct):
+    """An open incident and what its recipients know.
+
+    ``ended`` holds its alerts that are over. ``announced`` names the failing targets as of the latest message, which
+    was sent at ``notified_at``.
+    """
+
+    incident: Incident
+    notified_at: float
+    announced: list[str] = []
+    ended: list[Alert] = []
+
+
+class GroupsState(msgspec.Struct):
+    """Open groups and recently closed incidents by id, and each service's latest resolved page with its time."""
+
+    open: dict[str, Group] = {}
+    closed: dict[str, Incident] = {}
+    resolved: dict[str, tuple[str, float]] = {}
+
+
+class IncidentGroups:
+    """Assigns alerts to incidents, and emits the incidents' events."""
+
+    def __init__(self, inventory: Inventory, triage: Triage, writer: IncidentWriter) -> None:
+        self._inventory, self._triage, self._writer = inventory, triage, writer
+        self.state = GroupsState()
+
+    def incidents(self, alerts: Iterable[Alert]) -> list[Incident]:
+        """Return the open incidents with their current counts, and those that closed recently."""
+        members = _by_incident(alerts)
+        current = [self._described(group, members.get(name, [])) for name, group in self.state.open.items()]
+        return [*current, *self.state.closed.values()]
+
+    def evaluate(self, alerts: Sequence[Alert], ended: Iterable[Alert], at: float) -> list[IncidentEvent]:
+        """Return the events that follow from the open ``alerts`` and from those that have just ``ended``."""
+        events = [event for alert in ended for event in self._record_end(alert, at)]
+        members = _by_incident(alerts)
+        for name, group in list(self.state.open.items()):
+            events += self._follow(group, members.get(name, []), at)
+        unassigned = sorted(
+            (alert for alert in alerts if alert.incident_id is None),
+            key=lambda alert: (alert.started_at, alert.service),
+        )
+        for alert in unassigned:
+            if alert.state is AlertState.FIRING and alert.incident_id is None:
+                events += self._assign(alert, unassigned, members, at)
+        return events
+
+    def prune(self, at: float) -> None:
+        """Forget what closed long ago."""
+        state = self.state
+        state.resolved = {name: end for name, end in state.resolved.items() if at - end[1] <= RETURN_SECONDS}
+        state.closed = {
+            name: old for name, old in state.closed.items() if at - (old.closed_at or 0.0) < KEEP_CLOSED_SECONDS
+        }
+
+    # --- Alerts that begin ---
+
+    def _assign(
+        self, alert: Alert, unassigned: Sequence[Alert], members: dict[str, list[Alert]], at: float
+    ) -> list[IncidentEvent]:
+        """Put a firing alert into an incident, together with the other new alerts that belong there."""
+
+        def together_with(belongs: Callable[[Alert], bool]) -> list[Alert]:
+            others = (
+                other
+                for other in unassigned
+                if other is not alert and other.incident_id is None and other.key == alert.key
+            )
+            return [alert, *(other for other in others if belongs(other) and not self._is_muted(other, at))]
+
+        if earlier := self._returns_to(alert, at):
+            joining = (
+                [alert]
+                if self._is_muted(alert, at)
+                else together_with(lambda other: self._returns_to(other, at) == earlier)
+            )
+            return self._return(earlier, joining, members, at)
+        if alert.kind == "chronic" or self._is_muted(alert, at):
+            return self._open([alert], members, at)
+        for name, group in self.state.open.items() if alert.kind == "outage" else ():
+            failing = [member for member in members.get(name, ()) if member.kind == "outage" and member.is_failing]
+            if failing and self._is_announced(name) and group.incident.paged_at is not None:
+                is_related = self._related_to(failing)
+                if is_related(alert):
+                    return self._join(group, together_with(is_related), members, "joined", at)
+        return self._open(together_with(self._related_to([alert])), members, at)
+
+    def _related_to(self, alerts: Sequence[Alert]) -> Callable[[Alert], bool]:
+        """Return a test for a common cause with these alerts: a dependency, an address and port, or the same start."""
+        services, started_at = {alert.service for alert in alerts}, min(alert.started_at for alert in alerts)
+        needed = {name for service in services for name in self._inventory.needed_by(service)}
+        endpoints = {endpoint for alert in alerts for endpoint in alert.counts.endpoints}
+        return lambda other: (
+            abs(other.started_at - started_at) <= SAME_TIME_SECONDS
+            or not endpoints.isdisjoint(other.counts.endpoints)
+            or other.service in needed
+            or not services.isdisjoint(self._inventory.needed_by(other.service))
+        )
+
+    def _is_muted(self, alert: Alert, at: float) -> bool:
+        return bool(self._triage.mutes_covering(affected_service(alert), alert.severity, at))
+
+    def _is_announced(self, incident_id: str) -> bool:
+        """Return whether people follow the incident, so that an update reaches them."""
+        triaged = self._triage.incidents.get(incident_id)
+        return triaged is not None and triaged.told and not triaged.muted_by
+
+    def _returns_to(self, alert: Alert, at: float) -> str | None:
+        """Return the incident that an outage continues, if its service was resolved a short while ago."""
+        name, resolved_at = self.state.resolved.get(alert.service, ("", 0.0))
+        is_known = self._is_announced(name) if name in self.state.open else name in self.state.closed
+        return name if alert.kind == "outage" and is_known and at - resolved_at <= RETURN_SECONDS else None
+
+    def _open(self, alerts: list[Alert], members: dict[str, list[Alert]], at: float) -> list[IncidentEvent]:
+        first = alerts[0]
+        signal = AlarmSignal.PAGE if first.severity == "page" else AlarmSignal.TICKET
+        detection = Detection(
+            signal, first.reason, at, self._writer.details(alerts), key="" if first.kind != "chronic" else "chronic"
+        )
+        events = open_incident(detection)
+        if self._is_taken(events[0].incident.id):  # another incident with this scope opened in the same second
+            events = open_incident(replace(detection, key=f"{first.service}-{first.kind}"))
+        group = self.state.open[events[-1].incident.id] = Group(events[-1].incident, at)
+        _add_members(group, alerts, members)
+        group.announced = _failing_targets(alerts)
+        return events
+
+    def _is_taken(self, incident_id: str) -> bool:
+        return (
+            incident_id in self.state.open or incident_id in self.state.closed or incident_id in self._triage.incidents
+        )
+
+    def _join(
+        self, group: Group, alerts: list[Alert], members: dict[str, list[Alert]], reason: str, at: float
+    ) -> list[IncidentEvent]:
+        return [self._update(group, _add_members(group, alerts, members), reason, at)]
+
+    def _return(
+        self, name: str, alerts: list[Alert], members: dict[str, list[Alert]], at: float
+    ) -> list[IncidentEvent]:
+        """Continue an incident with an update instead of a page."""
+        for alert in alerts:
+            alert.is_return, alert.recovery_seconds = True, max(alert.recovery_seconds, RETURN_RECOVERY_SECONDS)
+        if name in self.state.open:
+            return self._join(self.state.open[name], alerts, members, "returned", at)
+        reopened = reopen_incident(self.state.closed.pop(name), at, min(alert.started_at for alert in alerts))
+        event = append_event(
+            with_details(reopened, self._writer.details(alerts), "page"), "reopened", at, "returned", "update"
+        )
+        group = self.state.open[name] = Group(event.incident, at, _failing_targets(alerts))
+        _add_members(group, alerts, members)
+        return [event]
+
+    # --- Open incidents ---
+
+    def _follow(self, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
+        """Return the event that an open incident's alerts call for, if any."""
+        if not alerts:
+            return [self._close(group, at)]
+        known = {part.service: part for part in group.incident.affected}
+        current = [affected_service(alert) for alert in alerts]
+        if reason := _reason_to_page(group.incident, alerts):
+            for alert in alerts:
+                alert.is_return = False
+            return [self._update(group, alerts, reason, at, pages=True)]
+        if any(part.state == "failing" and known[part.service].state == "pending" for part in current):
+            return [
+                self._update(
+                    group, alerts, ALREADY_NAMED if at - group.notified_at <= SAME_TIME_SECONDS else "joined", at
+                )
+            ]
+        is_news = at - group.notified_at >= UPDATE_SECONDS and group.announced != _failing_targets(alerts)
+        if (
+            is_news
+            and all(alert.is_failing or alert.recovery_seconds > UPDATE_SECONDS for alert in alerts)
+            and any(alert.is_failing for alert in alerts)
+        ):
+            return [self._update(group, alerts, "changed", at)]
+        was_open = {name for name, part in known.items() if part.state != "recovered"}
+        if was_open != {part.service for part in current} or any(
+            part.scope != known[part.service].scope for part in current
+        ):
+            group.incident = self._described(group, alerts)  # silences and routes must see the new scopes
+            return [IncidentEvent(incident=group.incident, event="updated", at=at, reason="changed")]
+        return []
+
+    def _described(self, group: Group, alerts: list[Alert]) -> Incident:
+        if not alerts and not group.ended:
+            return group.incident
+        details = self._writer.details(alerts, group.ended)
+        details["first_failure_at"] = min(details["first_failure_at"], group.incident.first_failure_at)
+        return with_details(
+            group.incident, details, "page" if any(alert.severity == "page" for alert in alerts) else "watch"
+        )
+
+    def _update(
+        self, group: Group, alerts: list[Alert], reason: str, at: float, *, pages: bool = False
+    ) -> IncidentEvent:
+        incident = self._described(group, alerts)
+        event = append_event(incident, "paged" if pages else "updated", at, reason, "trigger" if pages else "update")
+        group.incident = event.incident
+        if reason != ALREADY_NAMED:
+            group.notified_at, group.announced = at, _failing_targets(alerts)
+        return event
+
+    # --- Alerts that end ---
+
+    def _record_end(self, alert: Alert, at: float) -> list[IncidentEvent]:
+        """Move an alert to its incident's ended ones. One that had no incident is recorded if it was an outage."""
+        if group := self.state.open.get(alert.incident_id or ""):
+            group.ended = [*(old for old in group.ended if old.service != alert.service), alert]
+            triaged = self._triage.incidents.get(group.incident.id)
+            if (
+                alert.kind == "outage"
+                and alert.has_fired
+                and alert.end_reason == RECOVERED
+                and triaged
+                and triaged.told
+            ):
+                self.state.resolved[alert.service] = (group.incident.id, at)
+            else:
+                self.state.resolved.pop(alert.service, None)
+            return []
+        if alert.kind != "outage" or (alert.end_reason not in (BLIP, LEARNED_LATE) and not alert.has_fired):
+            return []
+        reason = BLIP if alert.end_reason == BLIP else LEARNED_LATE
+        signal = AlarmSignal.WATCH if reason == BLIP else AlarmSignal.TICKET
+        key = reason if "service" in alert.scope else f"{alert.service}-{reason}"
+        opened = open_incident(Detection(signal, reason, alert.started_at, self._writer.details([], [alert]), key=key))
+        event = close_incident(opened[-1].incident, alert.ended_at or at, reason)
+        self.state.closed[event.incident.id] = event.incident
+        return [event]
+
+    def _close(self, group: Group, at: float) -> IncidentEvent:
+        reasons = [alert.end_reason for alert in group.ended if alert.end_reason not in (RECOVERED, BLIP, LEARNED_LATE)]
+        event = close_incident(self._described(group, []), at, reasons[-1] if reasons else RECOVERED)
+        del self.state.open[event.incident.id]
+        self.state.closed[event.incident.id] = event.incident
+        return event
+
+    def adopt(self, incident: Incident, alerts: list[Alert], at: float) -> Incident:
+        """Take over an open incident from an older snapshot without announcing anything, and return it."""
+        adopted = replace(
+            incident,
+            services=tuple(alert.service for alert in alerts),
+            affected=tuple(map(affected_service, alerts)),
+        )
+        group = self.state.open[incident.id] = Group(adopted, at, _failing_targets(alerts))
+        _add_members(group, alerts, {})
+        return adopted
+
+
+def _by_incident(alerts: Iterable[Alert]) -> dict[str, list[Alert]]:
+    members: dict[str, list[Alert]] = {}
+    for alert in alerts:
+        if alert.incident_id is not None:
+            members.setdefault(alert.incident_id, []).append(alert)
+    return members
+
+
+def _add_members(group: Group, alerts: list[Alert], members: dict[str, list[Alert]]) -> list[Alert]:
+    """Assign alerts to a group, and return all of its open alerts."""
+    services = {alert.service for alert in alerts}
+    group.ended = [alert for alert in group.ended if alert.service not in services]
+    for alert in alerts:
+        alert.incident_id = group.incident.id
+    members.setdefault(group.incident.id, []).extend(alerts)
+    return members[group.incident.id]
+
+
+def _failing_targets(alerts: Iterable[Alert]) -> list[str]:
+    return sorted(f"{alert.service} {check} {address}" for alert in alerts for check, address in alert.targets)
+
+
+def _reason_to_page(incident: Incident, alerts: Sequence[Alert]) -> str | None:
+    """Return why an open incident must page now: a return has lasted, or a ticket has become worse."""
+    if any(alert.is_return and alert.has_fired and alert.down_seconds >= RETURN_PAGE_SECONDS for alert in alerts):
+        return "stays_down"
+    return next((alert.reason for alert in alerts if alert.severity == "page" and incident.severity != "page"), None)

@@ -1,0 +1,60 @@
+"""Remember a service's recent downtime and its short outages, which decide when it pages (pure)."""
+
+import msgspec
+
+DOWNTIME_WINDOW_SECONDS = 600.0
+"""Outages within this time add up towards ``page_after``."""
+SHORT_OUTAGE_SECONDS = 120.0
+SHORT_OUTAGE_MEMORY_SECONDS = 30 * 86_400.0
+
+
+class OutageHistory(msgspec.Struct, array_like=True):
+    """The outages of one service.
+
+    ``spans`` are the times in which a target was down, in order and without overlap. Downtime before ``counted_from``
+    has been dealt with. ``short_outages`` are the ends of outages of under two minutes, and ``recorded_until`` is the
+    end of the latest outage of any length.
+    """
+
+    spans: list[tuple[float, float]] = []
+    counted_from: float = 0.0
+    short_outages: list[float] = []
+    recorded_until: float = 0.0
+
+    @property
+    def latest_downtime(self) -> float:
+        """The length of the latest span."""
+        return self.spans[-1][1] - self.spans[-1][0] if self.spans else 0.0
+
+    def add_downtime(self, start: float, end: float) -> tuple[float, float]:
+        """Add a time in which a target was down, and return the span that it has become a part of."""
+        start = max(start, self.counted_from)
+        apart = [span for span in self.spans if span[1] < start or span[0] > end]
+        touching = [span for span in self.spans if span not in apart]
+        merged = (min([start, *(span[0] for span in touching)]), max([end, *(span[1] for span in touching)]))
+        self.spans = sorted([*(span for span in apart if span[1] > end - DOWNTIME_WINDOW_SECONDS), merged])
+        return merged
+
+    def downtime(self, at: float) -> float:
+        """Return the downtime of the last ten minutes. The latest outage counts in full, however long it is."""
+        oldest = at - DOWNTIME_WINDOW_SECONDS
+        return self.latest_downtime + sum(max(0.0, end - max(start, oldest)) for start, end in self.spans[:-1])
+
+    def add_outage(self, start: float, end: float, *, is_blip: bool, is_partial: bool) -> bool:
+        """Record a finished outage, and return whether it was short. Only a blip's downtime goes on counting."""
+        self.recorded_until = max(self.recorded_until, end)
+        if not is_blip:
+            self.restart(max(self.counted_from, *(span[1] for span in self.spans), 0.0))
+        if is_partial or end - start >= SHORT_OUTAGE_SECONDS:
+            return False
+        settled = [at for at in self.short_outages if at <= end - DOWNTIME_WINDOW_SECONDS]
+        self.short_outages = [*settled[-1:], *self.short_outages[len(settled) :], end]
+        return True
+
+    def restart(self, at: float) -> None:
+        """Count downtime only from ``at`` on."""
+        self.spans, self.counted_from = [], at
+
+    def had_short_outage(self, at: float) -> bool:
+        """Return whether a short outage ended between ten minutes and 30 days ago."""
+        return any(DOWNTIME_WINDOW_SECONDS <= at - end <= SHORT_OUTAGE_MEMORY_SECONDS for end in self.short_outages)

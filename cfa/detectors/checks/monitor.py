@@ -1,0 +1,452 @@
+"""Run the state machine of one service: results of its checks in, alerts out (pure).
+
+A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. Downtime is counted
+from evidence, between the starts of failed probes, and never from the mere passing of time. Only a good result, an
+operator or the removal of a check ends an alert. ``docs/guide/alerts.md`` has the rules.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+
+import msgspec
+
+from cfa.config.policy import BACKFILL_SECONDS, SECONDS_PER_YEAR
+from cfa.detectors.checks.alert import (
+    RECOVERY_SECONDS,
+    Alert,
+    AlertKind,
+    AlertState,
+    Failure,
+    Signal,
+    TargetKey,
+    alert_key,
+)
+from cfa.detectors.checks.history import OutageHistory
+from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, SPANS, ChronicTest, RecentResults
+from cfa.detectors.checks.results import CheckResults, ServiceResults
+from cfa.detectors.checks.status import ServiceStatus
+from cfa.detectors.checks.target import GRACE_SECONDS, Target, locations_needed
+from cfa.incidents.formatting import join_names
+from cfa.incidents.incident import Severity
+from cfa.incidents.removal import IN_FLIGHT_SECONDS, NO_LONGER_WATCHED
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.model.subject import Subject
+
+MIN_LOCATION_SECONDS = 30.0
+MIN_PARTIAL_RECOVERY_SECONDS = 60.0
+KEPT_RECENT_FAILURES = 32
+RECOVERED, BLIP, LEARNED_LATE = "recovered", "blip", "learned_late"
+
+
+@dataclass(slots=True)
+class Environment:
+    """The settings that all monitors share.
+
+    ``false_pages_per_year`` is one service's allowance for the chronic test. ``removed`` maps ``endpoint=CHECK`` to the
+    time of its removal. ``burn_severity`` returns the severity of the optional burn-rate rules that a service meets.
+    ``watched_since`` is the end of the latest gap in the feed.
+    """
+
+    false_pages_per_year: float
+    removed: Mapping[str, float] = field(default_factory=dict)
+    burn_severity: Callable[[str], Severity | None] = lambda _: None
+    watched_since: float = 0.0
+
+    def is_removed(self, check: str, last_at: float) -> bool:
+        """Return whether a check whose latest probe started at ``last_at`` was removed, and is no longer probed."""
+        return last_at < self.removed.get(f"endpoint={check}", float("-inf")) + IN_FLIGHT_SECONDS
+
+
+class MonitorState(msgspec.Struct, array_like=True):
+    """Everything that a snapshot stores of one service.
+
+    ``suspects`` are the targets with recent failures, the only ones that need evaluating. ``isolated`` is a failure
+    that will count as chronic unless an outage follows it.
+    """
+
+    checks: dict[str, CheckResults] = {}
+    chronic: ChronicTest = msgspec.field(default_factory=ChronicTest)
+    history: OutageHistory = msgspec.field(default_factory=OutageHistory)
+    alerts: dict[str, Alert] = {}
+    suspects: list[TargetKey] = []
+    recent_failures: list[Failure] = []
+    recent_results: dict[str, RecentResults] = {}
+    isolated: Failure | None = None
+
+
+class ServiceMonitor:
+    """The state machine of one service. Alerts that have ended collect in ``ended`` until the caller takes them."""
+
+    __slots__ = ("_environment", "_suspects", "ended", "results", "service", "state")
+
+    def __init__(self, service: MonitoredService, environment: Environment, state: MonitorState) -> None:
+        self.service, self._environment, self.state = service, environment, state
+        self.results = ServiceResults(service, state.checks)
+        self._suspects = {key: target for key in state.suspects if (target := self.results.get(key))}
+        self.ended: list[Alert] = []
+
+    @property
+    def is_quiet(self) -> bool:
+        """True if nothing can change until the next failure."""
+        state = self.state
+        return not (self._suspects or state.alerts or state.recent_results or state.isolated)
+
+    def stored(self) -> MonitorState:
+        """Return the state to store in a snapshot."""
+        self.state.suspects = list(self._suspects)
+        return self.state
+
+    def wait(self, at: float) -> tuple[float, PageAfterReason]:
+        """Return the ``page_after`` in force, and the reason for it."""
+        return page_after(self.service, had_short_outage=self.state.history.had_short_outage(at))
+
+    def status(self, at: float) -> ServiceStatus:
+        """Return the service's state for display."""
+        last_results = [(key[0], target.last_at) for key, target in self.results.targets()]
+        is_known = any(
+            at - last_at <= self.results.timing(check).unknown_seconds
+            and not self._environment.is_removed(check, last_at)
+            for check, last_at in last_results
+        )
+        outage, (seconds, reason) = self.state.alerts.get("outage"), self.wait(at)
+        is_firing = outage is not None and outage.state is AlertState.FIRING
+        return ServiceStatus(
+            state="firing" if is_firing else "unknown" if not is_known else "pending" if outage else "healthy",
+            since=outage.started_at if outage else None,
+            down_seconds=self.state.history.downtime(at) if outage else 0.0,
+            last_result_at=max((last_at for _, last_at in last_results), default=None),
+            page_after_seconds=seconds,
+            page_after_reason=reason,
+        )
+
+    # --- Results ---
+
+    def record_successes(
+        self, subject: Subject, host: str, second: float, count: int, *, is_planned: bool, now: float
+    ) -> None:
+        """Apply successes whose probes started in this whole second, and that arrived at ``now``."""
+        state = self.state
+        self.results.record_successes(subject, host, second, count)
+        if is_planned and state.isolated is None:
+            state.chronic.successes += count
+        if self.is_quiet:
+            return
+        if recent := state.recent_results.get(subject.location):
+            recent.add(second, count, 0)
+        for alert in state.alerts.values():
+            if subject.check in alert.counts.checks and alert.location in ("", subject.location):
+                alert.counts.add_successes(count, host)
+        for address in dict.fromkeys((subject.address or "", "")):
+            if (subject.check, address) in self._suspects:
+                self._evaluate_target((subject.check, address), self._time_of(subject.check, second, now), now)
+
+    def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
+        """Apply a failure that arrived at ``now``."""
+        state, at = self.state, failure.example.at
+        if self._environment.is_removed(subject.check, at):
+            return
+        starts_run = self.results.record_failure(subject, failure.example.host, at)
+        target = self.results.get(failure.target)
+        assert target is not None
+        self._suspects[failure.target] = target
+        state.recent_failures = [*state.recent_failures[1 - KEPT_RECENT_FAILURES :], failure]
+        for alert in state.alerts.values():
+            if alert.location in ("", subject.location):
+                alert.counts.add_failure(failure)
+        if starts_run and failure.is_planned and state.isolated is None and "outage" not in state.alerts:
+            state.isolated = failure
+        self._evaluate_target(failure.target, self._time_of(subject.check, at, now), now)
+        if self._is_current(subject.check, at, now):
+            self._check_partial_failure(failure, target, now)
+
+    def _is_current(self, check: str, started_at: float, now: float) -> bool:
+        """Return whether a result is news, rather than part of a backlog. Nobody is paged for the past."""
+        return now - started_at <= self.results.timing(check).timeout_seconds + BACKFILL_SECONDS
+
+    def _time_of(self, check: str, started_at: float, now: float) -> float:
+        """Return the time as of which to evaluate a result: a backlog is evaluated in its own time."""
+        return now if self._is_current(check, started_at, now) else started_at
+
+    # --- Outages ---
+
+    def _evaluate_target(self, key: TargetKey, at: float, now: float) -> None:
+        target, state = self._suspects[key], self.state
+        target.evaluate(at, self.results.timing(key[0]), self.service.quorum, self._environment.watched_since)
+        if target.is_down and target.down_until > state.history.counted_from:
+            self._report_down(key, target, now)
+        elif (outage := state.alerts.get("outage")) and outage.state is AlertState.PENDING:
+            self._check_outage_over(outage, now)
+        if not target.is_down:
+            self._check_locations(key, target, now)
+
+    def _report_down(self, key: TargetKey, target: Target, now: float) -> None:
+        history = self.state.history
+        start, end = history.add_downtime(target.down_from, target.down_until)
+        outage = self._alert("outage", max(start, target.down_from))
+        self._add_target(outage, key)
+        outage.signal(Signal.DOWN)
+        outage.is_failing, outage.down_seconds, self.state.isolated = True, end - start, None
+        is_current = outage.state is AlertState.PENDING and self._is_current(key[0], target.down_until, now)
+        if is_current and history.downtime(now) >= self.wait(now)[0]:
+            self._fire(outage, "down")
+
+    def _check_partial_failure(self, failure: Failure, target: Target, now: float) -> None:
+        state, at = self.state, failure.example.at
+        outage = state.alerts.get("outage")
+        if outage is None or outage.state is not AlertState.FIRING:
+            state.recent_results.setdefault(failure.location, RecentResults()).add(at, 0, 1)
+            span = self._span_seconds(now)
+            starts = [
+                since for recent in state.recent_results.values() if (since := recent.partial_failure_since(at, span))
+            ]
+            if len(starts) < locations_needed(target.voters, self.service.quorum):
+                return
+            outage = self._alert("outage", min(starts))
+            outage.is_partial, outage.recovery_seconds = True, max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * span)
+            self._add_target(outage, failure.target)
+            self._fire(outage, "partial_failure")
+        elif outage.is_partial and target.up_since is None:
+            self._add_target(outage, failure.target)
+
+    def _span_seconds(self, now: float) -> float:
+        """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval."""
+        interval = min((check.interval_seconds for check in self.service.checks.values()), default=1.0)
+        return max(1.0, self.wait(now)[0], interval)
+
+    def _check_outage_over(self, outage: Alert, now: float) -> None:
+        targets = {key: target for key in outage.targets if (target := self.results.get(key))}
+        is_partial_now = outage.is_partial and now - outage.counts.last_failure_at < outage.recovery_seconds / SPANS
+        outage.is_failing = is_partial_now or any(target.is_down for target in targets.values())
+        if outage.is_failing:
+            if outage.state is AlertState.FIRING:
+                self._set_targets(
+                    outage, [key for key, target in targets.items() if not _has_recovered(target, outage, now)]
+                )
+            return
+        outage.down_seconds = 0.0
+        up_since = max((target.up_since or 0.0 for target in targets.values()), default=0.0) or now
+        if outage.state is AlertState.PENDING:
+            was_long = self.state.history.latest_downtime >= self.wait(now)[0]
+            self._end(outage, Signal.UP, up_since, LEARNED_LATE if was_long else BLIP, now)
+        elif all(_has_recovered(target, outage, now) for target in targets.values()) and not self._is_unsure(now):
+            self._end(outage, Signal.RECOVERED, up_since, RECOVERED, now)
+
+    def _is_unsure(self, now: float) -> bool:
+        """Return whether a target has just failed, and its retry is still to come."""
+        return any(
+            target.up_since is None and target.voters and not self.results.is_retired(key, now)
+            for key, target in self._suspects.items()
+        )
+
+    # --- A minority of locations ---
+
+    def _check_locations(self, key: TargetKey, target: Target, now: float) -> None:
+        if target.up_since is None:
+            return
+        for location, vote in target.votes.items():
+            since = max(vote.failing_since, target.down_until, self.state.history.counted_from)
+            if vote.is_down and vote.failed_at > since and self._is_current(key[0], vote.failed_at, now):
+                alert = self._alert("location", since, location)
+                self._add_target(alert, key)
+                alert.signal(Signal.DOWN)
+                if alert.state is AlertState.PENDING and vote.failed_at - since >= max(
+                    MIN_LOCATION_SECONDS, self.wait(now)[0]
+                ):
+                    self._fire(alert, "minority_of_locations")
+                others = join_names(sorted(name for name, other in target.votes.items() if other.is_up))
+                alert.note = f"{others} can reach {self.service.name}"
+
+    def _check_location_over(self, alert: Alert, now: float) -> None:
+        targets = [target for key in alert.targets if (target := self.results.get(key))]
+        votes = [vote for target in targets if (vote := target.votes.get(alert.location))]
+        alert.is_failing = not all(vote.is_up for vote in votes)
+        up_since = max((vote.up_since for vote in votes), default=now)
+        if alert.state is AlertState.PENDING:
+            if not alert.is_failing or any(target.is_down for target in targets):
+                self._end(alert, Signal.UP, up_since, RECOVERED, now)
+        elif not alert.is_failing and now - up_since >= alert.recovery_seconds:
+            self._end(alert, Signal.RECOVERED, up_since, RECOVERED, now)
+
+    # --- Chronic failures ---
+
+    def _count_isolated(self, failure: Failure) -> None:
+        """Add a failure that no outage followed to the chronic test, and open or escalate its alert."""
+        test, service, allowed = self.state.chronic, self.service, 1.0 - self.service.objective
+        evidence = test.add_failure(failure.example.at, failure.location, allowed)
+        threshold = (service.probes_per_second or 1.0) * SECONDS_PER_YEAR / self._environment.false_pages_per_year
+        is_open, target = "chronic" in self.state.alerts, self.results.get(failure.target)
+        if evidence >= threshold and (not is_open or len(test.failures) == KEPT_FAILURES):
+            latest = KEPT_FAILURES if is_open else FAILURES_TO_OPEN
+            pages = test.deserves_page(allowed, latest, target.voters if target else 1, service.quorum)
+            test.failures = test.failures[-latest:]
+            self._report_chronic("page" if pages else "ticket", "chronic_failures", failure.target)
+        self._apply_burn_rates(failure.target)
+
+    def _apply_burn_rates(self, key: TargetKey) -> None:
+        if severity := self._environment.burn_severity(self.service.name):
+            self._report_chronic(severity, "burn_rate", key)
+
+    def _report_chronic(self, severity: Severity, reason: str, key: TargetKey) -> None:
+        failures, is_new = self.state.chronic.failures, "chronic" not in self.state.alerts
+        is_tested = reason == "chronic_failures"
+        alert = self._alert("chronic", failures[0][0] if is_tested else self.state.recent_failures[-1].example.at)
+        if is_new and is_tested:
+            alert.counts.attempts += sum(successes for _, _, successes in failures[1:])
+        self._add_target(alert, key)
+        if is_new or severity == "page":
+            alert.severity = severity
+            self._fire(alert, reason)
+
+    # --- Time passes ---
+
+    def evaluate(self, now: float) -> None:
+        """Apply the passing of time: results age, and recoveries last."""
+        state = self.state
+        for key in [*self._suspects, *(key for alert in state.alerts.values() for key in alert.targets)]:
+            self._forget_if_gone(key, now)
+        for key in list(self._suspects):
+            self._evaluate_target(key, now, now)
+        for alert in list(state.alerts.values()):
+            if alert.kind == "outage":
+                self._check_outage_over(alert, now)
+            elif alert.kind == "location":
+                self._check_location_over(alert, now)
+            elif state.chronic.is_clean(now - alert.counts.last_failure_at):
+                self._end(alert, Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED, now)
+        if (failure := state.isolated) and now - failure.example.at > self._seconds_to_confirm(failure, now):
+            state.isolated = None
+            self._count_isolated(failure)
+        oldest = (
+            now
+            - SPANS * self._span_seconds(now)
+            - max((self.results.timing(check).timeout_seconds for check, _ in self._suspects), default=0.0)
+        )
+        state.recent_results = {
+            name: recent for name, recent in state.recent_results.items() if recent.forget_before(oldest)
+        }
+        in_alerts = {key for alert in state.alerts.values() for key in alert.targets}
+        self._suspects = {
+            key: target for key, target in self._suspects.items() if key in in_alerts or _is_suspect(target, now)
+        }
+
+    def _seconds_to_confirm(self, failure: Failure, now: float) -> float:
+        """Return the time after which a failure would have become an outage, if it were one."""
+        retried = 2 * self.results.timing(failure.target[0]).timeout_seconds + GRACE_SECONDS
+        is_timeout = any(target.up_since is None for target in self._suspects.values())
+        return max(retried if is_timeout else 0.0, min(self.wait(now)[0], MIN_LOCATION_SECONDS))
+
+    def prune(self, now: float) -> None:
+        """Forget the targets that are no longer probed, healthy ones included."""
+        for key, _ in list(self.results.targets()):
+            self._forget_if_gone(key, now)
+
+    def _forget_if_gone(self, key: TargetKey, now: float) -> None:
+        target = self.results.get(key)
+        if target is None:
+            return
+        removed_at = self._environment.removed.get(f"endpoint={key[0]}", now)
+        is_removed = self._environment.is_removed(key[0], target.last_at) and now >= removed_at + IN_FLIGHT_SECONDS
+        if is_removed or self.results.is_retired(key, now):
+            self.results.drop(key)
+            self._suspects.pop(key, None)
+            for alert in [alert for alert in self.state.alerts.values() if key in alert.targets]:
+                alert.targets.remove(key)
+                if not alert.targets:
+                    self.close(alert, NO_LONGER_WATCHED, now)
+
+    def distrust(self, host: str) -> None:
+        """Forget the results of a canary host that is no longer trusted. An open alert still needs a good result."""
+        for _, target in self.results.targets():
+            for vote in target.votes.values():
+                if vote.host == host and vote.is_down:
+                    vote.failing_since = vote.failed_at
+        self.state.recent_results, self.state.isolated = {}, None
+
+    # --- Alerts ---
+
+    def _alert(self, kind: AlertKind, started_at: float, location: str = "") -> Alert:
+        """Return the open alert of this kind, or create one that has counted the failures since ``started_at``."""
+        alert = self.state.alerts.get(alert_key(kind, location))
+        if alert is None:
+            severity: Severity = "page" if kind == "outage" else "ticket"
+            alert = Alert(
+                service=self.service.name, kind=kind, started_at=started_at, location=location, severity=severity
+            )
+            self.state.alerts[alert.key] = alert
+            for failure in self.state.recent_failures:
+                if failure.example.at >= started_at - 1.0 and location in ("", failure.location):
+                    alert.counts.add_failure(failure)
+        return alert
+
+    def adopt(self, alert: Alert) -> None:
+        """Take over an alert from an older snapshot. Its targets must already have their results."""
+        self.state.alerts[alert.key] = alert
+        self._suspects |= {key: target for key in alert.targets if (target := self.results.get(key))}
+
+    def _add_target(self, alert: Alert, key: TargetKey) -> None:
+        if key not in alert.targets:
+            self._set_targets(alert, [*alert.targets, key])
+
+    def _set_targets(self, alert: Alert, keys: list[TargetKey]) -> None:
+        if keys and keys != alert.targets:
+            alert.targets = keys
+            if alert.state is not AlertState.PENDING or not alert.scope:  # it is only needed once the alert fires
+                self.update_scope(alert)
+
+    def update_scope(self, alert: Alert) -> None:
+        """Name the alert's scope. Targets whose first failure is not yet confirmed count too."""
+        unconfirmed = [key for key, target in self._suspects.items() if target.up_since is None and target.voters]
+        failing = {*alert.targets, *(unconfirmed if alert.kind == "outage" else ())}
+        alert.scope = {"observer_zone": alert.location} if alert.location else self.results.scope_of(failing)
+
+    def _fire(self, alert: Alert, reason: str) -> None:
+        alert.reason = reason
+        alert.signal(Signal.DUE)
+        self.update_scope(alert)
+        if alert.kind == "outage":
+            self.state.recent_results, self.state.isolated = {}, None
+
+    def _end(self, alert: Alert, signal: Signal, up_since: float, reason: str, now: float) -> None:
+        alert.signal(signal)
+        alert.ended_at, alert.end_reason, alert.is_failing = up_since, reason, False
+        del self.state.alerts[alert.key]
+        if alert.kind == "chronic":
+            self.state.chronic = ChronicTest()
+        elif alert.kind == "outage":
+            self._remember_outage(alert, up_since, now)
+        self.ended.append(alert)
+
+    def _remember_outage(self, outage: Alert, up_since: float, now: float) -> None:
+        history = self.state.history
+        if outage.started_at < history.recorded_until:  # another location's backlog has already reported it
+            outage.end_reason = RECOVERED
+        if not outage.has_fired:
+            self.update_scope(outage)
+            self._apply_burn_rates(outage.targets[0])
+        if history.add_outage(
+            outage.started_at, up_since, is_blip=outage.end_reason == BLIP, is_partial=outage.is_partial
+        ):
+            (before, _), (after, _) = self.wait(now), page_after(self.service, had_short_outage=True)
+            if after != before:
+                outage.note = f"after this short outage, {self.service.name} pages only once it is down for {after:g} s"
+
+    def close(self, alert: Alert, reason: str, now: float) -> None:
+        """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
+        alert.state, alert.ended_at, alert.end_reason, alert.is_failing = AlertState.HEALTHY, now, reason, False
+        del self.state.alerts[alert.key]
+        if alert.kind == "chronic":
+            self.state.chronic = ChronicTest()
+        elif "outage" not in self.state.alerts:
+            self.state.history.restart(now)
+        self.ended.append(alert)
+
+
+def _has_recovered(target: Target, alert: Alert, now: float) -> bool:
+    return target.up_since is not None and now - target.up_since >= alert.recovery_seconds
+
+
+def _is_suspect(target: Target, now: float) -> bool:
+    """Return whether a target still needs evaluating. One without recent results waits for its next failure."""
+    is_recent = any(vote.is_down or now - vote.failed_at < RECOVERY_SECONDS for vote in target.votes.values())
+    return target.is_down or (target.voters > 0 and is_recent)

@@ -1,0 +1,104 @@
+"""Keep the latest results of one service's checks, by check, address and location (pure)."""
+
+from collections.abc import Collection, Iterator
+
+import msgspec
+
+from cfa.detectors.checks.alert import TargetKey
+from cfa.detectors.checks.target import Target, Timing
+from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
+from fivenines_core.model.subject import Subject
+
+UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60.0)
+"""The timing assumed for a check that a canary runs although the alarm engine's configuration does not list it."""
+ROUNDS_UNTIL_RETIRED = 3
+"""An address is no longer in use if its check went this often through its other addresses without visiting it."""
+
+
+class CheckResults(msgspec.Struct, array_like=True):
+    """The targets of one check by address, and its count of successes at all of them."""
+
+    targets: dict[str, Target] = {}
+    successes: int = 0
+
+
+class ServiceResults:
+    """A view of one service's stored results together with its settings."""
+
+    def __init__(self, service: MonitoredService, checks: dict[str, CheckResults]) -> None:
+        self._service, self._checks = service, checks
+
+    def get(self, key: TargetKey) -> Target | None:
+        """Return a target, or None if it has no results."""
+        check = self._checks.get(key[0])
+        return check.targets.get(key[1]) if check else None
+
+    def targets(self) -> Iterator[tuple[TargetKey, Target]]:
+        """Yield all targets with their keys."""
+        return (
+            ((name, address), target)
+            for name, check in self._checks.items()
+            for address, target in check.targets.items()
+        )
+
+    def timing(self, check: str) -> Timing:
+        """Return the timing of a check's targets. Addresses that come from DNS share the check's probes in turn."""
+        settings = self._service.checks.get(check, UNLISTED_CHECK)
+        turns = len(self._checks[check].targets) if settings.address_count == 1 and check in self._checks else 1
+        return Timing(settings.interval_seconds * max(1, turns), settings.timeout_seconds)
+
+    def record_successes(self, subject: Subject, host: str, second: float, count: int) -> None:
+        """Record successes whose probes started in this whole second."""
+        self._target(subject, host, second, count).vote_of(subject.location, host).record_success(second)
+
+    def record_failure(self, subject: Subject, host: str, at: float) -> bool:
+        """Record a failure, and return whether it follows a result that was not a failure."""
+        vote = self._target(subject, host, at, 0).vote_of(subject.location, host)
+        was_down = vote.is_down
+        vote.record_failure(at, self.timing(subject.check))
+        return not was_down
+
+    def _target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
+        check = self._checks.get(subject.check)
+        if check is None:
+            check = self._checks[subject.check] = CheckResults()
+        target = check.targets.get(subject.address or "")
+        if target is None:
+            target = check.targets[subject.address or ""] = Target()
+        check.successes += successes
+        target.zone, target.check_successes = subject.zone, check.successes
+        if subject.address and (unresolved := check.targets.get("")):  # any result at an address shows that DNS works
+            unresolved.vote_of(subject.location, host).record_success(float(int(at)))
+        return target
+
+    def is_retired(self, key: TargetKey, at: float) -> bool:
+        """Return whether the check has moved on to other addresses."""
+        check = self._checks[key[0]]
+        target = check.targets[key[1]]
+        rounds = (check.successes - target.check_successes) / (len(check.targets) * max(1, len(target.votes)))
+        return rounds >= ROUNDS_UNTIL_RETIRED and at - target.last_at > self.timing(key[0]).unknown_seconds
+
+    def drop(self, key: TargetKey) -> None:
+        """Forget a target."""
+        del self._checks[key[0]].targets[key[1]]
+        if not self._checks[key[0]].targets:
+            del self._checks[key[0]]
+
+    def scope_of(self, failing: Collection[TargetKey]) -> dict[str, str]:
+        """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``)."""
+        targets = {
+            key: target
+            for key, target in self.targets()
+            if key[1] or key in failing or len(self._checks[key[0]].targets) == 1
+        }
+        failed_zones = {targets[key].zone for key in failing if key in targets}
+        failed_checks, failed_addresses = {check for check, _ in failing}, {address for _, address in failing}
+        zone = (
+            failed_zones.pop() if len(failed_zones) == 1 < len({target.zone for target in targets.values()}) else None
+        )
+        check = min(failed_checks) if len(failed_checks) == 1 < len({*self._checks, *self._service.checks}) else None
+        if zone:
+            return {"zone": zone, "endpoint": check} if check else {"zone": zone, "service": self._service.name}
+        if len(failed_addresses) == 1 < len({address for _, address in targets}) and min(failed_addresses):
+            return {"router": min(failed_addresses)}
+        return {"endpoint": check} if check else {"service": self._service.name}
