@@ -17,6 +17,7 @@ from fivenines.config.services import check_name, unique_name
 Settings = Mapping[str, Any]
 """An entry of ``canary.checks`` as JSON values."""
 
+_NUMBER = re.compile(r"-\d+$")
 _REQUEST_KEYS = ("kind", "method", "url", "body", "host", "port", "send", "query", "type", "probe")
 _MATCH_KEYS: tuple[Callable[[Settings], Hashable], ...] = (
     lambda check: json.dumps({**check, "name": None}, sort_keys=True),
@@ -55,6 +56,9 @@ def renamed_check_problems(old: Config, new: Config) -> list[str]:
 def _changed_names(config: Config, previous: Sequence[Settings]) -> dict[str, str]:
     """Map the present name of each check that needs another one to that name."""
     stems = _stems_of_generated_names(config)
+    numbered = {name for name in (*stems, *(check["name"] for check in previous)) if _NUMBER.search(name)}
+    contested = numbered | {_NUMBER.sub("", name) for name in numbered}
+    stems = {name: stem for name, stem in stems.items() if name in contested}  # no other name can change
     reserved = {target.name for target in config.canary.checks} | {target.name for target in config.canary.endpoints}
     reserved -= stems.keys()
     checks = [check.model_dump(mode="json") for check in config.canary.checks if check.name in stems]
@@ -84,7 +88,7 @@ def _match(checks: Sequence[Settings], stems: Mapping[str, str], previous: Seque
         taken = set(names.values())
         candidates: dict[Hashable, deque[str]] = defaultdict(deque)
         for old in (check for check in previous if check["name"] not in taken):
-            for stem in {old["name"], re.sub(r"-\d+$", "", old["name"])}:  # the number may be part of the path
+            for stem in {old["name"], _NUMBER.sub("", old["name"])}:  # the number may be part of the path
                 candidates[old.get("service"), stem, match_key(old)].append(old["name"])
         for check in (check for check in checks if check["name"] not in names):
             queue = candidates[check["service"], stems[check["name"]], match_key(check)]

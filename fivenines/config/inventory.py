@@ -72,7 +72,7 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
 
 def alert_problems(alerts: Alerts, names: Collection[str], locations: int) -> Iterator[AlertProblem]:
     """Yield settings that name no service in ``names``, circular dependencies, and quorums that cannot be reached."""
-    for service, settings in {None: alerts.default, **alerts.services}.items():
+    for service, settings in [(None, alerts.default), *alerts.services.items()]:
         if settings.quorum and settings.quorum > locations:
             remedy = f"write at most {locations}, or list more locations in canary.zones"
             yield AlertProblem(service, "quorum", f"there are not {settings.quorum} locations; {remedy}")
