@@ -116,3 +116,18 @@ async def test_the_search_reaches_the_oldest_of_more_than_a_thousand_incidents(t
             assert ([one["id"] for one in found["incidents"]], found["total"]) == (["i-old"], total)
         assert (await get(config, "/v1/incidents?q=evidence"))[1]["total"] == 0
         assert list((await get(config, "/v1/incidents"))[1]) == ["incidents"]
+
+
+async def test_blips_are_in_the_detail_and_can_be_searched_or_left_out(tmp_path: Path) -> None:
+    now, down = time.time(), f"http://127.0.0.1:{free_port()}"
+    closed: dict[str, Any] = {"scope": {"service": "shop"}, "services": ("shop",), "state": "closed", "closed_at": now}
+    known = (incident("page", now - 90, **closed), incident("blip", now - 9, closed_reason="blip", **closed))
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        store.apply(Commit(incidents=tuple((now, one) for one in known)), now)
+    async with engine(config_for(tmp_path, down, services={"shop": 2})) as config:
+        detail = (await get(config, "/v1/services/shop"))[1]
+        assert ([blip["id"] for blip in detail["blips"]], detail["blips_total"]) == (["i-blip"], 1)
+        for choice, expected in (("only", "i-blip"), ("exclude", "i-page")):
+            found = (await get(config, f"/v1/incidents?blips={choice}"))[1]
+            assert [one["id"] for one in found["incidents"]] == [expected]
+        assert (await get(config, "/v1/incidents?blips=yes"))[0] == 400
