@@ -154,7 +154,9 @@ class ServiceMonitor:
         for alert in state.alerts.values():
             if alert.location in ("", subject.location):
                 alert.counts.add_failure(failure)
-        if starts_run and failure.is_planned and state.isolated is None and "outage" not in state.alerts:
+        # The timeouts of an outage still arrive after the successes that ended it.
+        is_in_outage = "outage" in state.alerts or at < state.history.recorded_until
+        if starts_run and failure.is_planned and state.isolated is None and not is_in_outage:
             state.isolated = failure
         self._evaluate_target(failure.target, self._time_of(subject.check, at, now), now)
         if self._is_current(subject.check, at, now):
