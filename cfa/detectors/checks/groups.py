@@ -107,7 +107,8 @@ class IncidentGroups:
             )
             return [alert, *(other for other in others if belongs(other) and not self._is_muted(other, at))]
 
-        if earlier := self._returns_to(alert, at):
+        earlier = self._returns_to(alert, at)
+        if earlier and not (earlier in self.state.open and self._is_muted(alert, at)):
             joining = (
                 [alert]
                 if self._is_muted(alert, at)
