@@ -26,7 +26,7 @@ VARIANTS: tuple[dict[str, str], ...] = ({}, {"page_after": "45s"}, {"page_after"
 def replay(world: History, settings: dict[str, str]) -> list[Message]:
     """Return the messages that fivenines sends when every service has these settings."""
     scenario = Scenario(services=(settings,) * world.services, seconds=world.seconds, faults=world.faults)
-    return simulate(scenario, skip_quiet=True).messages
+    return simulate(scenario, fast=True).messages
 
 
 def score_peers(worlds: Sequence[History]) -> dict[str, Score]:

@@ -10,7 +10,7 @@ from cfa.delivery.planning import Planner
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.incident import IncidentEvent
-from cfa.incidents.notification import LOG
+from cfa.incidents.notification import ALREADY_NAMED, LOG
 from cfa.incidents.silence import Mute
 from collector.api.confirmation_requests import ConfirmationBoard
 from fivenines.config import Config
@@ -23,13 +23,22 @@ KINDS: dict[str, MessageKind] = {"trigger": "page", "update": "update", "resolve
 TICK_SECONDS = 1.0
 
 
+class CheckEvaluator(Evaluator):
+    """The evaluator with only its detector for checks and its triage, which is several times faster."""
+
+    def step(self, entry: FeedEntry) -> list[IncidentEvent]:
+        """Ingest one feed entry and return the resulting incident events."""
+        self._advance_clock(entry.received_at)
+        return self.triage.process_events(self._evaluate_checks(entry), self.at)
+
+
 class Engine:
     """The alarm engine. While it is stopped, only its snapshots exist and its inputs wait."""
 
-    def __init__(self, config: Config, clock: VirtualClock) -> None:
+    def __init__(self, config: Config, clock: VirtualClock, evaluator: type[Evaluator]) -> None:
         self._config = config.cfa
         self._clock = clock
-        self.evaluator = Evaluator(config.cfa)
+        self.evaluator = evaluator(config.cfa)
         self._planner = Planner((LOG,), config.cfa.region)
         self._snapshots: tuple[bytes, bytes] | None = None
         self._waiting: list[Callable[[], None]] = []
@@ -44,7 +53,7 @@ class Engine:
     def start(self) -> None:
         """Restore the snapshots, and catch up with the feed."""
         if self._snapshots is not None:
-            self.evaluator = Evaluator.restore(self._config, self._snapshots[0])
+            self.evaluator = self.evaluator.restore(self._config, self._snapshots[0])
             self._planner = Planner.restore((LOG,), self._config.region, self._snapshots[1])
         waiting, self._waiting, self._snapshots = self._waiting, [], None
         for apply in waiting:
@@ -86,6 +95,9 @@ class Engine:
             if incident.state == "closed":
                 del self._open[incident.id]
             states = {service_number(part.service): str(part.state) for part in incident.affected}
+            if event.reason == ALREADY_NAMED:  # the message that has just named a pending service stands for its page
+                for message in [sent for sent in self.messages if sent.incident == incident.id][-1:]:
+                    message.states.update((name, "failing") for name in message.states if states.get(name) == "failing")
             self.messages += [
                 Message(self._clock.now, KINDS[sent.notify], services, incident.id, sent.reason, states)
                 for sent in self._planner.plan(event)

@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 
 from benchmarks.checks.canary import Canary, Probe
-from benchmarks.checks.center import TICK_SECONDS, Collector, Engine
+from benchmarks.checks.center import TICK_SECONDS, CheckEvaluator, Collector, Engine
 from benchmarks.checks.clock import VirtualClock
 from benchmarks.checks.faults import Message, Network
 from benchmarks.checks.scenario import Scenario, service_name
@@ -24,23 +24,23 @@ class Run:
     evaluator: Evaluator
 
 
-def simulate(scenario: Scenario, *, skip_quiet: bool = False) -> Run:
+def simulate(scenario: Scenario, *, fast: bool = False) -> Run:
     """Run a scenario to its end.
 
-    With ``skip_quiet``, a service is simulated only around its faults and while it has retries or an open incident.
-    Its successes in between are reported as one count.
+    With ``fast``, a service is simulated only around its faults and while it has retries or an open incident.
+    Its successes in between are reported as one count, and the evaluator runs no detector but that for checks.
     """
-    return _World(scenario, skip_quiet=skip_quiet).run()
+    return _World(scenario, fast=fast).run()
 
 
 class _World:
-    def __init__(self, scenario: Scenario, *, skip_quiet: bool) -> None:
+    def __init__(self, scenario: Scenario, *, fast: bool) -> None:
         self._scenario = scenario
         self._config = config = scenario.config()
         self._clock = clock = VirtualClock()
-        self._engine = Engine(config, clock)
+        self._engine = Engine(config, clock, CheckEvaluator if fast else Evaluator)
         self._collector = Collector(config, clock, self._engine)
-        self._needed_until = [0.0 if skip_quiet else math.inf] * len(scenario.services)
+        self._needed_until = [0.0 if fast else math.inf] * len(scenario.services)
         network = Network(scenario.faults, scenario.seed)
         self._canaries = [
             Canary(config.canary, host, clock, network, send=self._collector.receive, is_quiet=self._is_quiet)
