@@ -263,7 +263,7 @@ def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
                 at = judge.at
                 _, action = todo.pop(0)
                 if judge.check_action(action, at) is None:
-                    recorded, more = acting.apply(action, after=entry.cursor - 1, at=at)
+                    recorded, more = acting.perform(action, after=entry.cursor - 1, at=at)
                     journal.append(recorded)
                     found += more
             found += judge.step(entry)
@@ -331,7 +331,7 @@ async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: P
     table, over = incident("table", scope={"table": "orders"}), incident("over", state="closed", closed_at=EPOCH + 9)
     with StateStore(tmp_path / "s") as store:
         kept = tuple((EPOCH, one) for one in (path, table, over, incident("nobodys")))
-        store.apply(Commit(cursor=0, received_at=0.0, incidents=kept), EPOCH)
+        store.perform(Commit(cursor=0, received_at=0.0, incidents=kept), EPOCH)
         engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100)
         woken: list[int] = []
 

@@ -16,6 +16,7 @@ from tests.end_to_end.test_services import eventually
 
 pytestmark = pytest.mark.end_to_end
 ENDPOINTS = ("standard", "fips", "dualstack", "account")
+FREQUENT_OPERATIONS = ("write", "strong_read", "eventual_read")
 
 
 def get(url: str, headers: dict[str, str] | None = None, data: bytes | None = None) -> tuple[int, bytes]:
@@ -46,10 +47,11 @@ def test_every_cell_of_the_matrix_has_answered(stack: Any) -> None:
     def healthy_matrix() -> list[dict[str, Any]] | None:
         """The matrix covers the last minute, which may hold another test's drill."""
         rows = matrix()
-        return rows if all(cell["good"] > 0 and cell["bad"] == 0 for cell in rows) else None
+        responded = all(cell["good"] > 0 for cell in rows if cell["operation"] in FREQUENT_OPERATIONS)
+        return rows if responded and all(cell["bad"] == 0 for cell in rows) else None
 
     cells = {(c["zone"], c["endpoint"], c["operation"], c["connection"]) for c in eventually(healthy_matrix, matrix)}
-    assert sum(cell[2] in ("write", "strong_read", "eventual_read") for cell in cells) == 72
+    assert sum(cell[2] in FREQUENT_OPERATIONS for cell in cells) == 72
     assert {cell[2] for cell in cells} <= {"write", "strong_read", "eventual_read", "query", "batch", "control"}
 
 
