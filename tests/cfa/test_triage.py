@@ -331,7 +331,7 @@ async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: P
     table, over = incident("table", scope={"table": "orders"}), incident("over", state="closed", closed_at=EPOCH + 9)
     with StateStore(tmp_path / "s") as store:
         kept = tuple((EPOCH, one) for one in (path, table, over, incident("nobodys")))
-        store.perform(Commit(cursor=0, received_at=0.0, incidents=kept), EPOCH)
+        store.apply(Commit(cursor=0, received_at=0.0, incidents=kept), EPOCH)
         engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100)
         woken: list[int] = []
 
