@@ -18,8 +18,9 @@ from canary.client.classify import timeout_reason
 from canary.client.connection import HttpConnection, MalformedHttp, connect
 from canary.client.deadlines import Deadlines
 from canary.client.network import Network
+from canary.client.path import format_address
 from canary.client.pool import ConnectionPool
-from canary.client.pooled_attempt import ClientResources, PooledAttempt, format_address, record_failure
+from canary.client.pooled_attempt import ClientResources, PooledAttempt, record_failure
 from canary.client.resolver import Addresses, Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig

@@ -136,3 +136,8 @@ class PathMap:
 def _ip(address: str) -> str:
     """Return the address without its port, as the configuration writes it."""
     return address.rpartition(":")[0].strip("[]")
+
+
+def format_address(ip: str, port: int) -> str:
+    """Return ``IP:port``, with an IPv6 address in brackets."""
+    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"

@@ -15,6 +15,7 @@ from canary.client.connection import ConnectionLost, HttpConnection, MalformedHt
 from canary.client.deadlines import Deadlines
 from canary.client.network import Network
 from canary.client.own_network import has_network
+from canary.client.path import format_address
 from canary.client.pool import ConnectionPool, PoolKey
 from canary.client.trace import AttemptFailed, Trace
 from fivenines_core.wire.observation import Phase
@@ -106,11 +107,6 @@ class PooledAttempt:
         else:
             record_failure(trace, result)
         return trace
-
-
-def format_address(ip: str, port: int) -> str:
-    """Return ``IP:port``, with an IPv6 address in brackets."""
-    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
 
 
 def record_failure(trace: Trace, error: Exception) -> None:

@@ -22,8 +22,9 @@ from canary.client.attempt import AttemptRequest, HttpClient, choose_address, tl
 from canary.client.classify import SUCCESS, Verdict, failed, timeout_reason
 from canary.client.connection import open_tcp
 from canary.client.network import Network
+from canary.client.path import format_address
 from canary.client.pool import ConnectionPool
-from canary.client.pooled_attempt import format_address, record_failure
+from canary.client.pooled_attempt import record_failure
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig

@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from datetime import UTC
 from email.utils import parsedate_to_datetime
-from http import HTTPStatus
 
 DEFAULT_PAUSE_SECONDS = 60.0
 MAX_PAUSE_SECONDS = 300.0
@@ -12,11 +11,11 @@ MAX_PAUSE_SECONDS = 300.0
 
 def pause_seconds(status: int | None, headers: Mapping[str, str], now: float) -> float:
     """Return the pause that status 429 or an error's ``Retry-After`` asks for, or 0. ``now`` is UTC."""
-    if status is None or status < HTTPStatus.BAD_REQUEST:
+    if status is None or status < 400:
         return 0.0
     seconds = _parse_retry_after(headers.get("retry-after", "").strip(), now)
     if seconds is None:
-        return DEFAULT_PAUSE_SECONDS if status == HTTPStatus.TOO_MANY_REQUESTS else 0.0
+        return DEFAULT_PAUSE_SECONDS if status == 429 else 0.0
     return min(max(seconds, 0.0), MAX_PAUSE_SECONDS)
 
 

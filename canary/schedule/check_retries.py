@@ -9,7 +9,7 @@ import heapq
 import math
 from collections.abc import Iterable
 
-from canary.client.pooled_attempt import format_address
+from canary.client.path import format_address
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck, AnyCheck
 from canary.schedule.extra_probes import Confirmation

@@ -141,7 +141,7 @@ class Planner:
         A destination that repeats pages by itself needs no reminder. It also takes any alert after a resolve as a new
         page, so it learns of a return only when that pages.
         """
-        is_quiet = event.reason == REMINDER or (event.incident.paged_at is None and bool(event.incident.earlier))
+        is_quiet = event.reason == REMINDER or event.incident.paged_at is None
         return event.reason != ALREADY_NAMED and not (is_quiet and destination in self._routes.repeating)
 
     def _with_original_labels(

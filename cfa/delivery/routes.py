@@ -75,9 +75,9 @@ def _subjects(incident: Incident) -> list[tuple[Mapping[str, str], tuple[str, ..
     """Return the scopes to route by, each with its tables. Every service of an incident is routed by itself."""
     if not incident.affected:
         return [(incident.scope, incident.blast_radius.tables)]
-    return [
-        ({**incident.scope, "service": part.service, **part.scope}, ()) for part in incident.affected if part.was_due
-    ]
+    due = [part for part in incident.affected if part.was_due]
+    failing = [part for part in due if part.state != "recovered"]
+    return [({**incident.scope, "service": part.service, **part.scope}, ()) for part in failing or due]
 
 
 def _matches(

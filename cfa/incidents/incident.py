@@ -167,7 +167,7 @@ class AffectedService:
 
     ``scope`` is the scope that the incident would have with this service alone, and ``summary`` says how it fails.
     ``state`` is ``pending`` while the service has not been down for its own ``page_after``. ``was_due`` is false
-    until then, and the service's own destinations are not notified.
+    until then, and the service's own destinations are not notified. ``since`` and ``until`` bound its own failure.
     """
 
     service: str
@@ -177,6 +177,8 @@ class AffectedService:
     summary: str = ""
     was_due: bool = True
     note: str = ""
+    since: float | None = None
+    until: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

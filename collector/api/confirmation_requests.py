@@ -11,6 +11,7 @@ confirmation probes create none either, so one request never triggers another. T
 from collections import deque
 from collections.abc import Iterator
 
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Vantage
@@ -111,9 +112,14 @@ class ConfirmationBoard:
 
 
 def _select_recent_failures(batch: Batch, at: float) -> Iterator[Observation]:
-    """Yield the batch's recent failed canary attempts, leaving out confirmation probes."""
+    """Yield the batch's recent failed canary attempts.
+
+    Extra probes of a table are left out. Those of a check are not: one may be the first to find an outage, and each
+    check's own rate limit bounds the requests that follow.
+    """
     for reading in batch.readings:
-        if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
+        series = reading.series
+        if series.vantage is Vantage.CANARY and (series.level is Level.ATTEMPT or is_check(series.operation)):
             for failure in reading.failures:
                 if failure.outcome.is_bad and at - (failure.at + failure.total_ms / 1000) <= OLD_SECONDS:
                     yield failure

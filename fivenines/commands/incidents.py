@@ -37,12 +37,8 @@ def incidents(
     ] = "",
     service: Annotated[str, typer.Option("--service", help="Only incidents of this service.")] = "",
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
-    blips: Annotated[
-        bool, typer.Option("--blips", help="List the blips instead: outages that were too short to page.")
-    ] = False,
-    limit: Annotated[
-        int, typer.Option("--limit", min=1, max=1000, help="Show at most this many, newest first.")
-    ] = 1000,
+    blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
     comment: Annotated[
         str, typer.Option("--comment", help="A comment for ack or resolve, saved in the incident's timeline.")
     ] = "",

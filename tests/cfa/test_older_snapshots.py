@@ -128,6 +128,25 @@ def test_a_snapshot_without_the_gates_history_goes_on():
     goes_on(canaries, 9, 50, {monitoring: ("ticket", False), router: ("page", True)}, rest)
 
 
+def all_services():
+    """Three services fail together, which was one incident about the region."""
+    return feed(SECONDS, lambda second, *_: 20 <= second < 60)
+
+
+@pytest.mark.slow
+def test_an_acknowledged_incident_of_several_services_goes_on_in_the_detector_for_checks():
+    """Until version 10 the scan had it. It keeps its id and its acknowledgement, and the next message is its end."""
+    evaluator = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "all_services.10").read_bytes()))
+    (incident,) = evaluator.incidents()
+    assert (incident.state, incident.scope, incident.acknowledged_by) == ("open", {"region": "local"}, "ada")
+    assert incident.services == ("carts", "search", "shop")
+    assert evaluator.canaries.open == []
+    events = [event for entry in all_services() if entry.received_at > START + 35 for event in evaluator.step(entry)]
+    (end,) = [event for event in events if event.notify]
+    assert (end.notify, end.incident.id, end.incident.acknowledged_by) == ("resolve", incident.id, "ada")
+    assert START + 70 <= end.at <= START + 73
+
+
 def goes_on(story, version, at, known, rest):
     """A snapshot of this version has these incidents open, and this is what is said of the rest of the story."""
     data = zlib.decompress((SNAPSHOTS / f"{story.__name__}.{version}").read_bytes())

@@ -6,8 +6,8 @@ from cfa.config import CfaConfig
 from cfa.delivery.destinations.page_text import page_text
 from cfa.detectors.store.service_summary import failure_headline
 from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import FailureExample
 from cfa.incidents.notification import Notification
-from cfa.statistics.attempts import FailedAttempt
 from cfa.statistics.cube import AttemptPath
 from tests.cfa.services import feed
 
@@ -30,10 +30,10 @@ def test_a_page_begins_with_what_came_back_from_where() -> None:
     assert "fails reads" not in "\n".join([first, what, *rest])
 
 
-def failure(reason: str, address: str | None, asked: str, status: int | None = None) -> FailedAttempt:
+def failure(reason: str, address: str | None, asked: str, status: int | None = None) -> FailureExample:
     """One failed attempt."""
-    return FailedAttempt(
-        sequence=1, at=0, received=0, place=0, host="h", reason=reason, phase=None, endpoint="check", operation="check",
+    return FailureExample(
+        at=0, host="h", reason=reason, endpoint="check", operation="check",
         address=address, status=status, asked=asked,
     )  # fmt: skip
 
@@ -69,7 +69,7 @@ def failure(reason: str, address: str | None, asked: str, status: int | None = N
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_each_failure_in_its_own_words(scope: dict[str, str], one: FailedAttempt, said: str) -> None:
+def test_each_failure_in_its_own_words(scope: dict[str, str], one: FailureExample, said: str) -> None:
     """A refused connection, a certificate, a name, an address."""
     path = AttemptPath("h", "az1", "check", "fresh", "check", "shop", None, scope.get("router"), None, None, None)
     assert failure_headline(scope, [path], {one.reason: 3}, [one]) == said

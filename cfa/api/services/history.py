@@ -5,7 +5,6 @@ from typing import Any
 
 import numpy as np
 
-from cfa.api.services.board import state_within
 from cfa.incidents.incident import Episode, Incident
 from cfa.statistics.matrix import BUCKETS, quantile
 from cfa.statistics.windows import Counts
@@ -48,25 +47,20 @@ def build_graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Po
 def incident_spans(incidents: Iterable[Incident], service: str, since: float) -> list[dict[str, Any]]:
     """Return the time spans of a service's incidents, oldest first. A reopened incident has several.
 
-    In a grouped incident, a service that was never down for its own ``page_after`` gets the severity ``watch``. The
-    span of one that has recovered ends at the incident's latest change, although the incident is still open.
+    In a grouped incident each service has its own times. One that was never down for its own ``page_after`` gets the
+    severity ``watch``.
     """
     periods: list[dict[str, Any]] = []
     for incident in incidents:
+        part = next((part for part in incident.affected if part.service == service), None)
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
-        state = state_within(incident, service)
-        was_due = all(part.service != service for part in incident.affected) or any(
-            part.was_due for part in incident.affected if part.service == service
-        )
-        changed_at = max((entry.at for entry in incident.timeline if not entry.by), default=incident.opened_at)
+        spans = [(episode.first_failure_at, episode.closed_at) for episode in episodes]
+        if part is not None and part.since is not None:
+            spans[-1] = (part.since, part.until)
+        severity = incident.severity if part is None or part.was_due else "watch"
         periods += [
-            {
-                "id": incident.id,
-                "severity": incident.severity if was_due else "watch",
-                "start": episode.first_failure_at,
-                "end": changed_at if episode.closed_at is None and state == "recovered" else episode.closed_at,
-            }
-            for episode in episodes
-            if episode.closed_at is None or episode.closed_at >= since
+            {"id": incident.id, "severity": severity, "start": start, "end": end}
+            for start, end in spans
+            if end is None or end >= since
         ]
     return sorted(periods, key=lambda span: span["start"])

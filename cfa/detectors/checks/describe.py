@@ -53,6 +53,8 @@ def affected_service(alert: Alert, summary: str = "") -> AffectedService:
         summary=summary,
         was_due=alert.has_fired or alert.kind != "outage",
         note=alert.note,
+        since=alert.started_at,
+        until=alert.ended_at,
     )
 
 

@@ -154,21 +154,21 @@ class IncidentGroups:
     def _open(self, alerts: list[Alert], members: dict[str, list[Alert]], at: float) -> list[IncidentEvent]:
         first = alerts[0]
         signal = AlarmSignal.PAGE if first.severity == "page" else AlarmSignal.TICKET
-        detection = Detection(
-            signal, first.reason, at, self._writer.details(alerts), key="" if first.kind != "chronic" else "chronic"
-        )
-        events = open_incident(detection)
-        if self._is_taken(events[0].incident.id):  # another incident with this scope opened in the same second
-            events = open_incident(replace(detection, key=f"{first.service}-{first.kind}"))
+        key = "chronic" if first.kind == "chronic" else ""
+        events = self._new_incident(Detection(signal, first.reason, at, self._writer.details(alerts), key), first)
         group = self.state.open[events[-1].incident.id] = Group(events[-1].incident, at)
         _add_members(group, alerts, members)
         group.announced = _failing_targets(alerts)
         return events
 
-    def _is_taken(self, incident_id: str) -> bool:
-        return (
-            incident_id in self.state.open or incident_id in self.state.closed or incident_id in self._triage.incidents
-        )
+    def _new_incident(self, detection: Detection, alert: Alert) -> list[IncidentEvent]:
+        """Open an incident. Its id names the alert if another with this scope has opened in the same second."""
+        events = open_incident(detection)
+        if any(
+            events[0].incident.id in known for known in (self.state.open, self.state.closed, self._triage.incidents)
+        ):
+            return open_incident(replace(detection, key=f"{alert.service}-{alert.kind}"))
+        return events
 
     def _join(
         self, group: Group, alerts: list[Alert], members: dict[str, list[Alert]], reason: str, at: float
@@ -183,11 +183,13 @@ class IncidentGroups:
             alert.is_return, alert.recovery_seconds = True, max(alert.recovery_seconds, RETURN_RECOVERY_SECONDS)
         if name in self.state.open:
             return self._join(self.state.open[name], alerts, members, "returned", at)
-        reopened = reopen_incident(self.state.closed.pop(name), at, min(alert.started_at for alert in alerts))
-        event = append_event(
-            with_details(reopened, self._writer.details(alerts), "page"), "reopened", at, "returned", "update"
-        )
-        group = self.state.open[name] = Group(event.incident, at, _failing_targets(alerts))
+        details = self._writer.details(alerts)
+        if set(self.state.closed[name].services) <= set(details["services"]):
+            incident = reopen_incident(self.state.closed.pop(name), at, details["first_failure_at"])
+        else:  # the closed incident stays on record for its other services
+            incident = self._new_incident(Detection(AlarmSignal.WATCH, "returned", at, details), alerts[0])[-1].incident
+        event = append_event(with_details(incident, details, "page"), "reopened", at, "returned", "update")
+        group = self.state.open[incident.id] = Group(event.incident, at, _failing_targets(alerts))
         _add_members(group, alerts, members)
         return [event]
 

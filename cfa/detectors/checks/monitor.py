@@ -103,19 +103,24 @@ class ServiceMonitor:
 
     def status(self, at: float) -> ServiceStatus:
         """Return the service's state for display."""
-        last_results = [(key[0], target.last_at) for key, target in self.results.targets()]
+        outage, (seconds, reason) = self.state.alerts.get("outage"), self.wait(at)
+        # Without an alert, only a good result shows health: a single failure proves nothing either way.
+        results = [
+            (check, vote.last_at if outage else vote.good_at)
+            for (check, _), target in self.results.targets()
+            for vote in target.votes.values()
+        ]
         is_known = any(
             at - last_at <= self.results.timing(check).unknown_seconds
             and not self._environment.is_removed(check, last_at)
-            for check, last_at in last_results
+            for check, last_at in results
         )
-        outage, (seconds, reason) = self.state.alerts.get("outage"), self.wait(at)
         is_firing = outage is not None and outage.state is AlertState.FIRING
         return ServiceStatus(
             state="firing" if is_firing else "unknown" if not is_known else "pending" if outage else "healthy",
             since=outage.started_at if outage else None,
             down_seconds=self.state.history.downtime(at) if outage else 0.0,
-            last_result_at=max((last_at for _, last_at in last_results), default=None),
+            last_result_at=max((target.last_at for _, target in self.results.targets()), default=None),
             page_after_seconds=seconds,
             page_after_reason=reason,
         )
@@ -134,8 +139,9 @@ class ServiceMonitor:
             return
         if recent := state.recent_results.get(subject.location):
             recent.add(second, count, 0)
+        is_suspect = (subject.check, subject.address or "") in self._suspects
         for alert in state.alerts.values():
-            if subject.check in alert.counts.checks and alert.location in ("", subject.location):
+            if (is_suspect or alert.kind == "chronic") and alert.location in ("", subject.location):
                 alert.counts.add_successes(count, host)
         for address in dict.fromkeys((subject.address or "", "")):
             if (subject.check, address) in self._suspects:
@@ -155,12 +161,21 @@ class ServiceMonitor:
             if alert.location in ("", subject.location):
                 alert.counts.add_failure(failure)
         # The timeouts of an outage still arrive after the successes that ended it.
-        is_in_outage = "outage" in state.alerts or at < state.history.recorded_until
+        is_in_outage = "outage" in state.alerts or at < state.history.recorded_until or self._follows_failure(failure)
         if starts_run and failure.is_planned and state.isolated is None and not is_in_outage:
             state.isolated = failure
         self._evaluate_target(failure.target, self._time_of(subject.check, at, now), now)
         if self._is_current(subject.check, at, now):
             self._check_partial_failure(failure, target, now)
+
+    def _follows_failure(self, failure: Failure) -> bool:
+        """Return whether the planned probe before this one failed too, although later successes overtook both."""
+        timing, at = self.results.timing(failure.target[0]), failure.example.at
+        since = at - min(1.5 * timing.interval_seconds, timing.timeout_seconds)
+        return any(
+            other.is_planned and other.target == failure.target and since <= other.example.at < at
+            for other in self.state.recent_failures
+        )
 
     def _is_current(self, check: str, started_at: float, now: float) -> bool:
         """Return whether a result is news, rather than part of a backlog. Nobody is paged for the past."""
@@ -230,7 +245,8 @@ class ServiceMonitor:
         up_since = max((target.up_since or 0.0 for target in targets.values()), default=0.0) or now
         if outage.state is AlertState.PENDING:
             was_long = self.state.history.latest_downtime >= self.wait(now)[0]
-            self._end(outage, Signal.UP, up_since, LEARNED_LATE if was_long else BLIP, now)
+            seen_until = outage.counts.last_failure_at + self.results.timing(outage.targets[0][0]).unknown_seconds
+            self._end(outage, Signal.UP, min(up_since, seen_until), LEARNED_LATE if was_long else BLIP, now)
         elif all(_has_recovered(target, outage, now) for target in targets.values()) and not self._is_unsure(now):
             self._end(outage, Signal.RECOVERED, up_since, RECOVERED, now)
 

@@ -147,7 +147,8 @@ def assert_outages_page_once(scenario: Scenario, run: Run, service: int) -> None
             silence.service == service and silence.start < fault.end + cycle and silence.end > fault.start
             for silence in scenario.silences
         )
-        assert len(pages) <= limit, f"{fault} paged at {pages}"
+        # The end of a silence pages for what is still down.
+        assert len(pages) <= limit + is_silenced, f"{fault} paged at {pages}"
         long_seconds = waits[-1 if number else 0] + cycle
         if not is_silenced and longest_watched(fault, pauses) > long_seconds:
             is_late = longest_watched(fault, [*pauses, *spooled]) <= long_seconds
@@ -210,8 +211,9 @@ def test_the_promises_hold_in_many_worlds(seed: int) -> None:
     assert_all_properties(seed)
 
 
-def test_the_late_timeouts_of_a_blip_are_not_a_chronic_fault() -> None:
-    services, faults = ({"within": "30s", "page_after": "5m"},), (Fault(10, 70, 0, "hang"),)
+@pytest.mark.parametrize("end", [33, 70])
+def test_the_late_timeouts_of_a_blip_are_not_a_chronic_fault(end: float) -> None:
+    services, faults = ({"within": "30s", "page_after": "5m"},), (Fault(10, end, 0, "hang"),)
     assert simulate(Scenario(services=services, seconds=120, faults=faults, locations=4), fast=True).messages == []
 
 

@@ -1,0 +1,151 @@
+"""Checks in virtual time, second by second: a configuration, the real evaluator and planner, and results made by a rule."""
+
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from cfa.delivery.planning import Planner
+from cfa.delivery.routes import Routes
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.actions import OperatorAction, RecordedAction
+from cfa.incidents.notification import Notification
+from cfa.incidents.silence import Mute
+from fivenines.config import parse
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
+from tests.cfa.world import START
+
+
+@dataclass(frozen=True)
+class Probe:
+    """One planned probe. ``second`` counts from the start of the story."""
+
+    second: int
+    service: str
+    check: str
+    location: str
+
+
+Rule = Callable[[Probe], bool | None]
+"""True if a probe fails, False if it succeeds, and None if it gives no result."""
+
+
+class Story:
+    """Every location probes every check at its interval, by default once a second. There are no retries."""
+
+    def __init__(self, services, *, locations=("az1",), **sections) -> None:
+        self.locations, self.second, self._cursor = locations, 0, 0
+        self.sent: list[Notification] = []
+        self.address_of: Callable[[Probe], str | None] = lambda _: None
+        self.config = self._parse(services, sections)
+        self.evaluator = Evaluator(self.config.cfa)
+        self._planner = Planner(Routes.from_config(self.config.cfa.destinations, self.config.cfa.routes), "local")
+
+    def _parse(self, services, sections):
+        services = {
+            name: {"url": f"http://{name}.example/"} | own if "checks" not in own else own
+            for name, own in services.items()
+        }
+        return parse(
+            json.dumps({"services": services, "canary": {"zones": self.locations, "cadence_seconds": 1}, **sections}),
+            "story.yaml",
+        )
+
+    def restart(self, services=None, **sections) -> None:
+        """Restore the evaluator from its snapshot, with another configuration if one is given."""
+        self.config = self.config if services is None else self._parse(services, sections)
+        self.evaluator = Evaluator.restore(self.config.cfa, self.evaluator.snapshot())
+
+    def run(self, seconds: int, rule: Rule = lambda _: False, *, step: int = 1) -> None:
+        """Let time pass. With ``step``, only one second in so many is reported."""
+        for _ in range(0, seconds, step):
+            for location in self.locations:
+                self.deliver(location, self.readings(self.second, location, rule))
+            self.second += step
+
+    def readings(self, second: int, location: str, rule: Rule) -> list[Reading]:
+        """Return one location's results of one second."""
+        probes = [
+            Probe(second, service.name, check.id, location)
+            for service in self.config.cfa.inventory.services.values()
+            for check in service.checks.values()
+            if second % check.interval_seconds == 0
+        ]
+        return [self._reading(probe, fails) for probe in probes if (fails := rule(probe)) is not None]
+
+    def _reading(self, probe: Probe, fails: bool) -> Reading:
+        at, router = int(START) + probe.second, self.address_of(probe)
+        columns = {
+            "operation": OperationClass.CHECK,
+            "table": probe.service,
+            "endpoint": probe.check,
+            "connection": Connection.FRESH,
+            "router": router,
+        }
+        series = Series(vantage=Vantage.CANARY, host=f"{probe.location}-canary-1", zone=probe.location, **columns)
+        if not fails:
+            return Reading(series=series, at=at, counts={Outcome.SUCCESS: 1})
+        address = f"{router or probe.service}:80"
+        failure = Observation(
+            at=at + 0.25,
+            outcome=Outcome.SERVER_FAULT,
+            reason="unexpected_status",
+            status=500,
+            address=address,
+            asked=f"GET http://{probe.service}.example/",
+            **columns,
+        )
+        return Reading(series=series, at=at, counts={Outcome.SERVER_FAULT: 1}, failures=(failure,))
+
+    def deliver(self, location: str, readings: list[Reading]) -> None:
+        """Pass one batch to the evaluator at the current second."""
+        self._cursor += 1
+        host, at = f"{location}-canary-1", START + self.second + 0.5
+        health = (Health(host=host, zone=location, at=at, recused=False),)
+        entry = FeedEntry(
+            cursor=self._cursor,
+            received_at=at,
+            host=host,
+            zone=location,
+            vantage=Vantage.CANARY,
+            readings=tuple(readings),
+            health=health,
+        )
+        self._plan(self.evaluator.step(entry))
+
+    def act(self, kind: str, subject: str, mute: Mute | None = None) -> None:
+        """Apply an operator's action."""
+        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute)
+        number = self.evaluator.triage.applied + 1
+        self._plan(
+            self.evaluator.act(RecordedAction(number=number, after=self._cursor, at=START + self.second, action=action))
+        )
+
+    def maintain(self, pattern: str, seconds: int) -> None:
+        """Start a maintenance window for the services that match."""
+        now = START + self.second
+        window = Mute(
+            id=f"m-{self.second}",
+            kind="maintenance",
+            scope={"service": pattern},
+            starts_at=now,
+            ends_at=now + seconds,
+            author="ada",
+        )
+        self.act("mute", window.id, window)
+
+    def _plan(self, events) -> None:
+        self.sent += [notification for event in events for notification in self._planner.plan(event)]
+
+    def messages(self, destination: str = "log") -> list[tuple[str, int]]:
+        """Return the kind and the second of each message to a destination."""
+        return [(sent.notify, int(sent.at - START)) for sent in self.sent if sent.destination == destination]
+
+    def kinds(self, destination: str = "log") -> list[str]:
+        """Return the kind of each message to a destination."""
+        return [kind for kind, _ in self.messages(destination)]
+
+
+def down(*services: str) -> Rule:
+    """Return the rule that these services fail."""
+    return lambda probe: probe.service in services

@@ -1,0 +1,133 @@
+"""Several services: a common cause is one page, and silences and routes apply to each service before that."""
+
+import pytest
+
+from tests.cfa.checks.story import Story, down
+
+
+def team(name: str) -> dict:
+    return {"notify": {"webhook": f"http://{name}.test/"}}
+
+
+def test_services_that_fail_at_the_same_time_are_one_page_and_one_resolve():
+    story = Story({"blog": {}, "shop": {}, "wiki": {}})
+    story.run(1, down("blog"))
+    story.run(10, down("blog", "shop"))
+    story.run(1, down("shop"))
+    story.run(15)
+    assert story.kinds() == ["trigger", "resolve"]
+    assert (story.sent[0].incident.scope, story.sent[0].incident.services) == ({"region": "local"}, ("blog", "shop"))
+
+
+def test_an_unrelated_service_that_fails_later_has_its_own_page():
+    story = Story({"blog": {}, "shop": {}, "wiki": {}})
+    story.run(20, down("blog", "wiki"))
+    story.run(10, down("blog", "wiki", "shop"))
+    assert story.messages() == [("trigger", 3), ("trigger", 23)]
+    assert (story.sent[1].incident.scope, story.sent[1].labels["service"]) == ({"service": "shop"}, "shop")
+
+
+def test_a_service_that_needs_a_failed_one_joins_with_an_update_and_a_page_for_its_own_team():
+    story = Story(
+        {"db": {}, "api": {"needs": "db"}, "shop": {"needs": "api", **team("shop")}},
+        notify=[{"webhook": "http://all.test/"}],
+    )
+    story.run(20, down("db"))
+    story.run(10, down("db", "shop"))
+    assert story.messages("webhook") == [("trigger", 3), ("update", 23)]
+    assert story.messages("shop-webhook") == [("trigger", 23)]
+    assert story.sent[-1].incident.title == "db: HTTP 500 on GET /, and shop fails with it"
+
+
+def test_a_service_at_the_same_address_joins_with_an_update():
+    story = Story({"api": {}, "shop": {}})
+    story.address_of = lambda _: "10.0.0.1"
+    story.run(20, down("api"))
+    story.run(10, down("api", "shop"))
+    assert story.messages() == [("trigger", 3), ("update", 23)]
+
+
+def test_a_service_named_in_another_ones_page_wakes_its_team_only_after_its_own_wait():
+    story = Story({"blog": team("blog"), "shop": {"page_after": "30s", **team("shop")}})
+    story.run(40, down("blog", "shop"))
+    assert (story.messages("blog-webhook")[0], story.messages("shop-webhook")) == (("trigger", 3), [("trigger", 30)])
+
+
+def test_a_service_without_a_route_still_reaches_everybody_when_it_is_grouped():
+    story = Story({"blog": team("blog"), "shop": {}, "wiki": team("wiki")})
+    story.run(10, down("blog", "shop"))
+    assert story.kinds("wiki-webhook") == ["trigger"]
+
+
+def test_a_route_for_a_service_matches_one_of_its_checks():
+    destinations = [{"kind": "webhook", "name": name, "url": f"http://{name}.test/"} for name in ("shop", "other")]
+    routes = [{"scope": {"service": ["shop"]}, "to": ["shop"]}]
+    story = Story(
+        {"shop": {"checks": ["http://shop.example/a", "http://shop.example/b"]}},
+        cfa={"destinations": destinations, "routes": routes},
+    )
+    story.run(10, lambda probe: probe.check == "shop-b")
+    assert story.sent[0].incident.scope == {"endpoint": "shop-b"}
+    assert (story.kinds("shop"), story.kinds("other")) == (["trigger"], [])
+
+
+def test_a_service_that_recovers_while_another_stays_down_is_announced():
+    story = Story({"blog": {}, "shop": {}})
+    story.run(70, down("blog", "shop"))
+    story.run(15, down("shop"))
+    assert story.messages() == [("trigger", 3), ("update", 80)]
+    assert {part.service: part.state for part in story.sent[1].incident.affected} == {
+        "shop": "failing",
+        "blog": "recovered",
+    }
+
+
+def test_one_service_that_returns_leaves_the_record_of_the_others_alone():
+    story = Story({"blog": {}, "shop": {}})
+    story.run(10, down("blog", "shop"))
+    story.run(30)
+    story.run(10, down("shop"))
+    assert story.kinds() == ["trigger", "resolve", "update"]
+    assert [(incident.state, incident.services) for incident in story.evaluator.incidents()] == [
+        ("open", ("shop",)),
+        ("closed", ("blog", "shop")),
+    ]
+
+
+def test_services_in_maintenance_page_nobody_and_hide_no_other():
+    story = Story({"app-1": {}, "app-2": {}, "shop": {}})
+    story.maintain("app-*", 600)
+    story.run(10, down("app-1", "app-2", "shop"))
+    assert [sent.incident.services for sent in story.sent] == [("shop",)]
+
+
+@pytest.mark.parametrize(("recovers_at", "kinds"), [(27, []), (40, ["trigger", "resolve"])])
+def test_the_end_of_maintenance_pages_only_for_what_is_down_then(recovers_at, kinds):
+    story = Story({"shop": {}})
+    story.maintain("shop", 30)
+    story.run(60, lambda probe: probe.second < recovers_at)
+    assert story.kinds() == kinds
+
+
+def test_the_end_of_maintenance_keeps_an_acknowledgement():
+    story = Story({"shop": {}})
+    story.run(10, down("shop"))
+    story.act("acknowledge", story.sent[0].incident.id)
+    story.maintain("shop", 20)
+    story.run(40, down("shop"))
+    (incident,) = story.evaluator.incidents()
+    assert (story.kinds(), incident.acknowledged_by, incident.muted_by) == (["trigger", "update"], "ada", ())
+
+
+@pytest.mark.slow
+def test_a_restart_at_any_moment_sends_the_same_messages():
+    def fails(probe):
+        return {"blog": 5 <= probe.second < 12 or probe.second >= 30, "shop": 6 <= probe.second < 14}[probe.service]
+
+    steady, restarted = Story({"blog": {}, "shop": {}}), Story({"blog": {}, "shop": {}})
+    steady.run(40, fails)
+    for _ in range(40):
+        restarted.run(1, fails)
+        restarted.restart()
+    assert restarted.sent == steady.sent
+    assert steady.kinds() == ["trigger", "resolve", "update"]
