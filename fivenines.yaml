@@ -338,7 +338,7 @@ cfa:
     openslo: []
   # dynamodb: reports also show uptime and service credits as DynamoDB's SLA defines them (docs/reference/sla.md); null: measured availability only.
   sla: null
-  # Acceptable false pages per year across all services; it determines the thresholds (docs/internals/alarms.md).
+  # Acceptable false pages per year from all statistical tests together; it determines their thresholds (docs/internals/alarms.md).
   false_pages_per_year: 1.0
   # Set to true if a service that meets its objective still has bursts of failures that all canary hosts see.
   shared_bursts: false

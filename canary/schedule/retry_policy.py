@@ -5,7 +5,8 @@ A check may run only once an hour, and one failure proves nothing. So each addre
 1. a quarter of a second after the first failure ended, to confirm it;
 2. just after each moment at which the service may page;
 3. in between and afterwards with a back-off of at most 30 s, to see the recovery;
-4. after a good result, a second after the last failure and again 8 s later, to confirm the recovery.
+4. after a good result, a second after the last failure and again 8 s later, to confirm the recovery;
+5. for 10 s after a failure that interrupts a recovery, up to twice a second, to measure an intermittent fault.
 
 All extra requests of a check share one rate limit. A less important request must leave a *reserve* of that limit
 unspent, so that the retries which decide a page are never held back. Checks share nothing with each other.
@@ -29,6 +30,7 @@ MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 3.0, 30.0
 RESOLUTION_SECONDS = 1.0
 """Successes are reported by the second, so only one that starts this long after a failure is known to follow it."""
 RECOVERY_SECONDS = 8.0
+INTERMITTENT_SECONDS, INTERMITTENT_GAP_SECONDS = 10.0, 0.5
 SINGLE_FAILURE_RETRIES = 3
 WRITING_RETRIES = 2
 
@@ -123,6 +125,8 @@ class _Outage:
     """When to repeat a retry that gave no result."""
     is_confirmed: bool = False
     extra_count: int = 0
+    is_intermittent: bool = False
+    """True if it began during the recovery from earlier failures."""
 
     @property
     def is_down(self) -> bool:
@@ -253,11 +257,13 @@ class RetryPolicy:
     def _begin_outage(self, address: str | None, started: float, ended: float) -> None:
         if not self._settings.is_enabled:
             return
-        self._outages.pop(address, None)
+        is_intermittent = self._outages.pop(address, None) is not None
         self._requests.pop(address, None)
         if len(self._outages) >= max(MAX_RESOLVED_ADDRESSES, self._settings.address_count):
             del self._outages[min(self._outages, key=lambda known: self._outages[known].failed_at)]
-        self._outages[address] = _Outage(started, ended + CONFIRM_DELAY_SECONDS, started, started)
+        self._outages[address] = _Outage(
+            started, ended + CONFIRM_DELAY_SECONDS, started, started, is_intermittent=is_intermittent
+        )
 
     def _record_start(self, candidate: _Candidate, at: float) -> None:
         self._limit.spend(at)
@@ -281,11 +287,14 @@ class RetryPolicy:
         down = [outage for outage in self._outages.values() if outage.is_down]
         leader = next((outage for outage in down if self._next_page_moment(outage, self._settings.waits)), None)
         for address, outage in self._outages.items():
-            if not outage.is_confirmed and outage.extra_count >= SINGLE_FAILURE_RETRIES:
+            is_single_failure = not outage.is_confirmed and not outage.is_intermittent
+            if is_single_failure and outage.extra_count >= SINGLE_FAILURE_RETRIES:
                 continue
             min_reserve = NO_RESERVE if leader is None or outage is leader else PAGE_RESERVE
             for at, reserve in self._while_down(outage) if outage.is_down else self._while_recovering(outage):
                 yield _Candidate(max(at, outage.retry_from), max(reserve, min_reserve), address)
+            if outage.is_intermittent and self._retries_left > WRITING_RETRIES:
+                yield from self._while_intermittent(outage, address)
             if outage.repeat_at is not None:
                 yield _Candidate(outage.repeat_at, PAGE_RESERVE, address)
 
@@ -308,6 +317,12 @@ class RetryPolicy:
         gap = max(MIN_BACKOFF_SECONDS, (outage.probed_at - outage.began_at) * growth)
         if outage.is_confirmed and gap < MAX_BACKOFF_SECONDS and not self._is_planned_every(gap):
             yield outage.probed_at + gap, BACKOFF_RESERVE
+
+    def _while_intermittent(self, outage: _Outage, address: str | None) -> Iterator[_Candidate]:
+        """Yield the next retry that samples an intermittent fault. These use at most half of the rate limit."""
+        at = outage.probed_at + max(INTERMITTENT_GAP_SECONDS, 2 * MINUTE_SECONDS / self._limit.per_minute)
+        if at <= (until := outage.began_at + INTERMITTENT_SECONDS):
+            yield _Candidate(max(at, outage.retry_from), RELATED_RESERVE, address, expires=until)
 
     def _while_recovering(self, outage: _Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of the retry that confirms a recovery, unless it is already under way."""

@@ -203,10 +203,12 @@ class CfaConfig(Frozen):
     def false_pages_each(self) -> float:
         """The false pages per year allowed to each detector: the total, divided equally among those in use.
 
-        The detectors for canary probes and for request counters always run. Those for ``counters_feed`` and for slow
+        The detectors for canary probes and for request counters always run. Those for checks, ``counters_feed`` and slow
         responses run if they are configured.
         """
-        return self.false_pages_per_year / (2 + (self.counters_feed is not None) + bool(self.objectives.slow))
+        has_checks = any(service.checks for service in self.inventory.services.values())
+        optional = (has_checks, self.counters_feed is not None, bool(self.objectives.slow))
+        return self.false_pages_per_year / (2 + sum(optional))
 
     @cached_property
     def burn_rates(self) -> tuple[Rule, ...]:

@@ -18,7 +18,7 @@ from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import AffectedService, EventName, Incident, IncidentEvent, Notify, Severity, TimelineEntry
 from cfa.incidents.notification import REMINDER
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
-from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory
+from fivenines_core.model.inventory import Inventory
 
 ScopeExpander = Callable[[Mapping[str, str]], Mapping[str, str]]
 """A function that adds the enclosing scopes to a scope (:func:`cfa.incidents.silence.expand_scope`)."""
@@ -102,7 +102,7 @@ class Triage:
         is_failing: Callable[[Incident], bool] = lambda _: True,
         inventory: Inventory | None = None,
     ) -> None:
-        self._is_failing, self._services = is_failing, inventory.services if inventory else {}
+        self._is_failing, self._inventory = is_failing, inventory or Inventory()
         self._expand_scope, self._explaining_incidents = expand_scope, explaining_incidents
         self.applied = 0
         """The sequence number of the last action applied."""
@@ -206,9 +206,7 @@ class Triage:
         names = [part.service for part in incident.affected if part.state == "failing"] or [
             incident.scope.get("service", "")
         ]
-        intervals = [
-            self._services[name].remind_seconds if name in self._services else DEFAULT_REMIND_SECONDS for name in names
-        ]
+        intervals = map(self._inventory.remind_seconds_of, names)
         since = max(triaged.reminded_at, triaged.told_at or incident.opened_at)
         if at - since < min(filter(None, intervals), default=inf) or not self._is_failing(incident):
             return []

@@ -42,13 +42,21 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
             address_count=check.address_count,
         )
     hosts = len(canary.zones) * canary.hosts_per_zone
-    return Inventory({name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()})
+    services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
+    return Inventory(services, _default_remind_seconds(cfa))
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
     """Return the same services and checks, with the objectives and alert settings of ``cfa``."""
-    services = inventory.services.items()
-    return Inventory({name: _service(name, old.checks, old.probes_per_second, cfa) for name, old in services})
+    services = {
+        name: _service(name, old.checks, old.probes_per_second, cfa) for name, old in inventory.services.items()
+    }
+    return Inventory(services, _default_remind_seconds(cfa))
+
+
+def _default_remind_seconds(cfa: CfaConfig) -> float:
+    seconds = cfa.alerts.default.remind_seconds
+    return DEFAULT_REMIND_SECONDS if seconds is None else seconds
 
 
 def _host_rate(checks: Mapping[str, MonitoredCheck]) -> float:
@@ -57,14 +65,13 @@ def _host_rate(checks: Mapping[str, MonitoredCheck]) -> float:
 
 def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: CfaConfig) -> MonitoredService:
     own, default = cfa.alerts.services.get(name, _UNSET), cfa.alerts.default
-    remind_seconds = default.remind_seconds if own.remind_seconds is None else own.remind_seconds
     return MonitoredService(
         name=name,
         objective=cfa.objectives.tables.get(name, cfa.objectives.default),
         checks=checks,
         page_after_seconds=default.page_after_seconds if own.page_after_seconds is None else own.page_after_seconds,
         quorum=own.quorum or default.quorum,
-        remind_seconds=DEFAULT_REMIND_SECONDS if remind_seconds is None else remind_seconds,
+        remind_seconds=_default_remind_seconds(cfa) if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
         probes_per_second=rate,
     )

@@ -52,9 +52,14 @@ class MonitoredService:
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """All monitored services, by name."""
+    """All monitored services by name, and the reminder interval for pages about anything else."""
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
+    remind_seconds: float = DEFAULT_REMIND_SECONDS
+
+    def remind_seconds_of(self, name: str) -> float:
+        """Return the time between repeats of an unacknowledged page about a service, or 0 for none."""
+        return self.services[name].remind_seconds if name in self.services else self.remind_seconds
 
     def needed_by(self, name: str) -> set[str]:
         """Return the services that ``name`` depends on, directly or through others."""

@@ -94,9 +94,12 @@ def test_a_service_with_one_table_is_told_as_the_service() -> None:
 
 def of_table(reading):
     """What is counted of carts, as of its table."""
-    if reading.series.table != "carts":
-        return reading
-    asked = {"table": "carts/canary", "operation": OperationClass.STRONG_READ}
+    return as_table(reading, "carts") if reading.series.table == "carts" else reading
+
+
+def as_table(reading, service):
+    """Return a check's reading as that of a service's DynamoDB table."""
+    asked = {"table": f"{service}/canary", "operation": OperationClass.STRONG_READ}
     failures = tuple(replace(failure, **asked) for failure in reading.failures)
     return replace(reading, series=replace(reading.series, **asked), failures=failures)
 
@@ -145,3 +148,16 @@ def test_a_service_is_found_among_the_tables_too() -> None:
     assert filter_by_kind(rows, "table") == [{"scope": {"table": "shop"}, "side": "read"}]
     assert filter_by_kind(rows, "service") == rows[:1]
     assert filter_by_kind(rows, "zone") == rows[1:]
+
+
+@pytest.mark.slow
+def test_a_dynamodb_service_that_fails_during_an_outage_of_others_is_announced() -> None:
+    """They share one scan, whose incident about the region takes the newcomer in."""
+    services = {name: (name,) for name in ("a", "b", "c", "d", "e", "late")}
+    evaluator, events = Evaluator(CfaConfig()), []
+    for entry in feed(45, lambda second, service, *_: second >= (30 if service == "late" else 5), services):
+        events += evaluator.step(replace(entry, readings=tuple(as_table(r, r.series.table) for r in entry.readings)))
+    announced = [
+        event.at - START for event in events if event.notify and "late/canary" in event.incident.blast_radius.tables
+    ]
+    assert 30 < announced[0] < 35

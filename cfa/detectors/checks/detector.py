@@ -19,7 +19,8 @@ from fivenines_core.model.subject import Subject, subject_of
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
-EVALUATION_SECONDS = 0.5
+SECONDS_PER_MONITOR, MAX_EVALUATION_SECONDS = 0.001, 0.5
+"""The pause between two evaluations grows with the number of failing services, which bounds their cost."""
 PRUNE_SECONDS = 600.0
 FEED_GAP_SECONDS = 5.0
 """Canaries report every second, so a longer silence means that they or the collector were away."""
@@ -76,8 +77,7 @@ class CheckDetector:
                 self._ingest(subject, reading, entry.host, at)
         if at - self._pruned_at >= PRUNE_SECONDS:
             self._prune(at)
-        is_due = at - self._evaluated_at >= EVALUATION_SECONDS
-        if is_due:
+        if at - self._evaluated_at >= min(MAX_EVALUATION_SECONDS, SECONDS_PER_MONITOR * len(self._active)):
             self._evaluated_at = at
             for monitor in self._active.values():
                 monitor.evaluate(at)

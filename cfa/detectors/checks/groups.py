@@ -11,7 +11,7 @@ from dataclasses import replace
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
-from cfa.detectors.checks.alert import Alert, AlertState
+from cfa.detectors.checks.alert import RECOVERY_SECONDS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service
 from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -38,13 +38,13 @@ RETURN_PAGE_SECONDS, RETURN_RECOVERY_SECONDS = 120.0, 600.0
 class Group(msgspec.Struct):
     """An open incident and what its recipients know.
 
-    ``ended`` holds its alerts that are over. ``announced`` names the failing targets as of the latest message, which
+    ``ended`` holds its alerts that are over. ``announced`` holds the service, check and address of each failing target as of the latest message, which
     was sent at ``notified_at``.
     """
 
     incident: Incident
     notified_at: float
-    announced: list[str] = []
+    announced: list[tuple[str, str, str]] = []
     ended: list[Alert] = []
 
 
@@ -114,7 +114,10 @@ class IncidentGroups:
                 if self._is_muted(alert, at)
                 else together_with(lambda other: self._returns_to(other, at) == earlier)
             )
-            return self._return(earlier, joining, members, at)
+            event = self._return(earlier, joining, members, at)
+            page = self._follow(self.state.open[event.incident.id], members[event.incident.id], at)
+            is_due = any(later.notify == "trigger" for later in page)  # with a long page_after, it has lasted already
+            return [replace(event, notify=None) if is_due else event, *page]
         if alert.kind == "chronic" or self._is_muted(alert, at):
             return self._open([alert], members, at)
         for name, group in self.state.open.items() if alert.kind == "outage" else ():
@@ -122,7 +125,7 @@ class IncidentGroups:
             if failing and self._is_announced(name) and group.incident.paged_at is not None:
                 is_related = self._related_to(failing)
                 if is_related(alert):
-                    return self._join(group, together_with(is_related), members, "joined", at)
+                    return [self._update(group, _add_members(group, together_with(is_related), members), "joined", at)]
         return self._open(together_with(self._related_to([alert])), members, at)
 
     def _related_to(self, alerts: Sequence[Alert]) -> Callable[[Alert], bool]:
@@ -170,19 +173,13 @@ class IncidentGroups:
             return open_incident(replace(detection, key=f"{alert.service}-{alert.kind}"))
         return events
 
-    def _join(
-        self, group: Group, alerts: list[Alert], members: dict[str, list[Alert]], reason: str, at: float
-    ) -> list[IncidentEvent]:
-        return [self._update(group, _add_members(group, alerts, members), reason, at)]
-
-    def _return(
-        self, name: str, alerts: list[Alert], members: dict[str, list[Alert]], at: float
-    ) -> list[IncidentEvent]:
+    def _return(self, name: str, alerts: list[Alert], members: dict[str, list[Alert]], at: float) -> IncidentEvent:
         """Continue an incident with an update instead of a page."""
         for alert in alerts:
             alert.is_return, alert.recovery_seconds = True, max(alert.recovery_seconds, RETURN_RECOVERY_SECONDS)
         if name in self.state.open:
-            return self._join(self.state.open[name], alerts, members, "returned", at)
+            group = self.state.open[name]
+            return self._update(group, _add_members(group, alerts, members), "returned", at)
         details = self._writer.details(alerts)
         if set(self.state.closed[name].services) <= set(details["services"]):
             incident = reopen_incident(self.state.closed.pop(name), at, details["first_failure_at"])
@@ -191,7 +188,7 @@ class IncidentGroups:
         event = append_event(with_details(incident, details, "page"), "reopened", at, "returned", "update")
         group = self.state.open[incident.id] = Group(event.incident, at, _failing_targets(alerts))
         _add_members(group, alerts, members)
-        return [event]
+        return event
 
     # --- Open incidents ---
 
@@ -211,14 +208,9 @@ class IncidentGroups:
                     group, alerts, ALREADY_NAMED if at - group.notified_at <= SAME_TIME_SECONDS else "joined", at
                 )
             ]
-        is_news = at - group.notified_at >= UPDATE_SECONDS and group.announced != _failing_targets(alerts)
-        if (
-            is_news
-            and all(alert.is_failing or alert.recovery_seconds > UPDATE_SECONDS for alert in alerts)
-            and any(alert.is_failing for alert in alerts)
-        ):
-            return [self._update(group, alerts, "changed", at)]
         was_open = {name for name, part in known.items() if part.state != "recovered"}
+        if _has_news(group, alerts, at):
+            return [self._update(group, alerts, "changed", at)]
         if was_open != {part.service for part in current} or any(
             part.scope != known[part.service].scope for part in current
         ):
@@ -310,8 +302,21 @@ def _add_members(group: Group, alerts: list[Alert], members: dict[str, list[Aler
     return members[group.incident.id]
 
 
-def _failing_targets(alerts: Iterable[Alert]) -> list[str]:
-    return sorted(f"{alert.service} {check} {address}" for alert in alerts for check, address in alert.targets)
+def _failing_targets(alerts: Iterable[Alert]) -> list[tuple[str, str, str]]:
+    return sorted((alert.service, check, address) for alert in alerts for check, address in alert.targets)
+
+
+def _has_news(group: Group, alerts: Sequence[Alert], at: float) -> bool:
+    """Return whether to send an update: at once if a service has recovered, and once a minute for a single target.
+
+    There is none if all remaining services are about to be resolved.
+    """
+    if not any(alert.is_failing or alert.recovery_seconds > RECOVERY_SECONDS for alert in alerts):
+        return False
+    recovered = {alert.service for alert in group.ended if alert.has_fired}
+    if any(service in recovered for service, _, _ in group.announced):
+        return True
+    return at - group.notified_at >= UPDATE_SECONDS and group.announced != _failing_targets(alerts)
 
 
 def _reason_to_page(incident: Incident, alerts: Sequence[Alert]) -> str | None:

@@ -44,11 +44,12 @@ from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.describe import budget_burned_by, details_of, projected_burn_of, recovery_of, strictest_allowed
 from cfa.detectors.store.recovery import clear_reason, quiet_seconds_needed, successes_needed
 from cfa.detectors.store.scan import Explanation, ScopeScan, affected_mask, scope_mask
-from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reopen_incident, with_details
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, scope_of
 from cfa.statistics.impact import SeverityDecision, SeverityInputs, decide_severity, time_failing
+from fivenines_core.wire.series import service_of
 
 RESCOPE_NATS = 5.0
 RESCOPE_NATS_LATER = 15.0
@@ -376,6 +377,8 @@ class CanaryDetector:
         if (new.side, new.finding, new.operations) != (old.side, old.finding, old.operations):
             reason = "side" if new.side != old.side else "finding" if new.finding != old.finding else "operations"
             return self._apply(alert, AlarmSignal.NEWS, reason, context)
+        if _services_in(new) - _services_in(old):
+            return self._apply(alert, AlarmSignal.NEWS, "joined", context)
         alert.incident = new
         if context.at - alert.told_at < STATISTICS_EVENT_SECONDS:
             return []
@@ -408,3 +411,9 @@ def _recount(alert: ProbeAlert, context: EvaluationContext) -> None:
     """Count an alert's attempts again from the retained rows, starting just before its incident's first failure."""
     since = alert.incident.first_failure_at - 1 if alert.incident else context.since
     alert.recount(context.cube, context.rows, context.failures, since=since)
+
+
+def _services_in(incident: Incident) -> set[str]:
+    """Return the ``dynamodb:`` services that fail in an incident; none if the bundled store's own tables fail too."""
+    services = [service_of(table, "") for table in incident.blast_radius.tables]
+    return {service for service in services if service} if all(services) else set()
