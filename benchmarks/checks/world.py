@@ -2,6 +2,7 @@
 
 import math
 from dataclasses import dataclass
+from operator import attrgetter
 
 from benchmarks.checks.canary import Canary, Probe
 from benchmarks.checks.center import TICK_SECONDS, CheckEvaluator, Collector, Engine
@@ -67,7 +68,7 @@ class _World:
         for silence in scenario.silences:
             clock.call_at(silence.start, self._engine.silence, silence)
         clock.run(scenario.seconds)
-        probes = sorted(probe for canary in self._canaries for probe in canary.probes)
+        probes = sorted((probe for canary in self._canaries for probe in canary.probes), key=attrgetter("started"))
         return Run(self._engine.messages, probes, self._engine.evaluator)
 
     def _plan_wakeups(self, service: int) -> None:

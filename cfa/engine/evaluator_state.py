@@ -104,8 +104,8 @@ class EvaluatorState:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
         return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
 
-    def _is_failing(self, incident: Incident) -> bool:
-        return not incident.affected or self.checks.is_failing(incident)
+    def _is_failing(self, incident: Incident, since: float) -> bool:
+        return not incident.affected or self.checks.is_failing(incident, since)
 
     def _burn_severity_of(self, service: str) -> Severity | None:
         """Return the severity of the optional burn-rate rules that a service meets, or None."""

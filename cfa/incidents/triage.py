@@ -43,6 +43,7 @@ class TriagedIncident:
     * ``told``: true if people were paged and the incident is not resolved yet.
     * ``told_at``: when people were paged.
     * ``reminded_at``: when an unacknowledged page was last repeated.
+    * ``uncovered_at``: since when no mute covers the incident.
     * ``hushed``: the times of pages that a mute held back.
     * ``entries``: the timeline entries added by triage.
     * ``signatures``: the records of operators closing the incident by hand.
@@ -53,6 +54,7 @@ class TriagedIncident:
     told: bool = False
     told_at: float | None = None
     reminded_at: float = 0.0
+    uncovered_at: float | None = None
     acknowledged_at: float | None = None
     acknowledged_by: str | None = None
     muted_by: tuple[str, ...] = ()
@@ -91,15 +93,15 @@ class Triage:
 
     ``expand_scope`` adds the enclosing scopes to a scope, such as a router's zone. ``explaining_incidents`` takes an
     incident and a time, and returns the ids of other incidents that have already paged for the same failures. Such
-    incidents hold back its page just as a mute does. ``is_failing`` returns false for an open incident that only waits
-    for its recovery to last. ``inventory`` has the services' reminder intervals.
+    incidents hold back its page just as a mute does. ``is_failing`` takes an open incident and a time, and returns
+    whether it fails now, by a result that is not older than that time. ``inventory`` has the services' reminder intervals.
     """
 
     def __init__(
         self,
         expand_scope: ScopeExpander,
         explaining_incidents: ExplainingIncidents = lambda _, __: (),
-        is_failing: Callable[[Incident], bool] = lambda _: True,
+        is_failing: Callable[[Incident, float], bool] = lambda _, __: True,
         inventory: Inventory | None = None,
     ) -> None:
         self._is_failing, self._inventory = is_failing, inventory or Inventory()
@@ -177,8 +179,11 @@ class Triage:
             if triaged.incident.state != "open":
                 continue
             muting = self._find_muting_ids(triaged, at)
-            # A page that a mute held back stays held until its service fails again.
-            if muting != triaged.muted_by and (muting or self._is_failing(triaged.incident)):
+            triaged.uncovered_at = None if muting else triaged.uncovered_at or at
+            # A page stays held back until a probe has failed after the end of the mute.
+            if muting != triaged.muted_by and (
+                muting or self._is_failing(triaged.incident, triaged.uncovered_at or at)
+            ):
                 events += self._change_muting(triaged, muting, at)
             events += self._remind(triaged, at)
         self._prune(at)
@@ -208,7 +213,7 @@ class Triage:
         ]
         intervals = map(self._inventory.remind_seconds_of, names)
         since = max(triaged.reminded_at, triaged.told_at or incident.opened_at)
-        if at - since < min(filter(None, intervals), default=inf) or not self._is_failing(incident):
+        if at - since < min(filter(None, intervals), default=inf) or not self._is_failing(incident, 0.0):
             return []
         triaged.reminded_at = at
         return [self._build_event(triaged, "updated", at, REMINDER, "update")]

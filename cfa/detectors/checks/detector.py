@@ -140,11 +140,11 @@ class CheckDetector:
         monitor = self._monitors.get(service)
         return monitor.status(at) if monitor else None
 
-    def is_failing(self, incident: Incident) -> bool:
-        """Return whether one of an incident's services fails now, rather than waiting for its recovery to last."""
+    def is_failing(self, incident: Incident, since: float) -> bool:
+        """Return whether one of an incident's services fails now, as shown by a probe that started ``since`` then."""
         monitors = (self._active[name] for name in incident.services if name in self._active)
         return any(
-            alert.incident_id == incident.id and alert.is_failing
+            alert.incident_id == incident.id and alert.is_failing and alert.counts.last_failure_at >= since
             for monitor in monitors
             for alert in monitor.state.alerts.values()
         )

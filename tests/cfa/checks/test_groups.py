@@ -131,3 +131,10 @@ def test_a_restart_at_any_moment_sends_the_same_messages():
         restarted.restart()
     assert restarted.sent == steady.sent
     assert steady.kinds() == ["trigger", "resolve", "update"]
+
+
+def test_a_failure_from_within_the_window_does_not_page_at_its_end():
+    story = Story({"shop": {"every": "20s"}})
+    story.maintain("shop", 50)
+    story.run(80, lambda probe: probe.second < 45)
+    assert story.kinds() == []

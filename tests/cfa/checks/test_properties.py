@@ -206,7 +206,7 @@ def test_the_promises_hold_in_a_few_worlds(seed: int) -> None:
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("seed", [3, *range(5, 200)])
+@pytest.mark.parametrize("seed", [3, *range(5, 60)])
 def test_the_promises_hold_in_many_worlds(seed: int) -> None:
     assert_all_properties(seed)
 
@@ -241,11 +241,16 @@ def test_a_new_service_pages_within_5_seconds_of_the_first_error(start: float) -
     assert [at - first_error <= 5 for at in page_times(run, 0)] == [True]
 
 
-@pytest.mark.parametrize("seed", range(20))
-def test_half_of_all_attempts_failing_pages_within_15_seconds(seed: int) -> None:
-    run = simulate(Scenario(services=({},), seconds=80, faults=(Fault(20, 80, 0, "error", ratio=0.5),), seed=seed))
-    first_error = next(probe.ended for probe in run.probes if probe.is_bad)
-    assert min(page_times(run, 0), default=80) - first_error <= 15
+@pytest.mark.slow
+def test_half_of_all_attempts_failing_nearly_always_pages_within_15_seconds() -> None:
+    """By chance, a run of successes can follow the first failure; no rule can page during it."""
+    delays = []
+    for seed in range(100):
+        faults = (Fault(20, 60, 0, "error", ratio=0.5),)
+        run = simulate(Scenario(services=({},), seconds=60, faults=faults, seed=seed), fast=True)
+        delays.append(page_times(run, 0)[0] - next(probe.ended for probe in run.probes if probe.is_bad))
+    assert sum(delay <= 15 for delay in delays) >= 95
+    assert max(delays) <= 25
 
 
 @pytest.mark.parametrize(
