@@ -1,6 +1,11 @@
 """Send the notifications stored in the outbox table, retrying each until its destination accepts it (shell).
 
-Every destination has its own task, and the notifications of one incident are sent in order.
+The alarm engine does not send notifications itself. It writes them to the outbox table of its database, and this module
+delivers them from there. A destination is a receiver such as a mail server or Alertmanager. Every destination has its
+own task, and the notifications of one incident are sent in order.
+
+Two engines may run as an active/standby pair. The active engine holds a *lease*, a time-limited right to be the active
+one. Deliveries stop when the lease ends, so only one engine sends.
 """
 
 import asyncio
@@ -31,11 +36,18 @@ logger = logging.getLogger("cfa.delivery.outbox")
 MAX_IN_FLIGHT = 8
 """Concurrent deliveries to one destination, so that one stuck incident does not hold up the next."""
 MIN_LEASE_SECONDS = 1.0
-"""In an active/standby pair, no delivery starts with less than this left of the active engine's lease."""
+"""The least time that must be left on this engine's lease for a new delivery to start."""
 ATTEMPT_TIMEOUT_SECONDS = 660.0
-"""Time limit of one attempt. A mail server may take ten minutes (RFC 5321 §4.5.3.2.6); an early retry sends twice."""
+"""The time limit of one delivery attempt.
+
+A mail server may take ten minutes to accept a message (RFC 5321 §4.5.3.2.6). Retrying sooner could send the mail twice.
+"""
 RESEND_RESOLVED_SECONDS = 900.0
-"""Time for which a resolve is resent, as Prometheus does, because Alertmanager loses its alerts on a restart."""
+"""The time after an incident ends during which its "resolved" notification keeps being sent again.
+
+Alertmanager loses its alerts when it restarts, so one notification is not enough. Prometheus repeats its own "resolved"
+notifications in the same way.
+"""
 
 T = TypeVar("T")
 Supervise = Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]]
@@ -49,9 +61,9 @@ async def _run_once(_name: str, work: Callable[[], Awaitable[None]]) -> None:
 class Outbox:
     """The sender of stored notifications. It only reads and marks rows, and the engine never waits for it.
 
-    ``permit`` returns the seconds left of this engine's lease, its right to be the active engine of an active/standby
-    pair. Deliveries stop when the lease ends, so only one engine sends. ``supervise`` runs each destination's task and
-    restarts it after an error, so that one destination cannot stop the others.
+    ``permit`` returns the seconds left on this engine's lease. ``paces`` maps a destination's name to its pacer, which
+    decides when to send and which notifications to combine in one message. ``supervise`` runs each destination's task
+    and restarts the task after an error, so that one destination cannot stop the others.
     """
 
     def __init__(
@@ -77,7 +89,7 @@ class Outbox:
         self.outcomes = {(destination.name, outcome): 0 for destination in self._destinations for outcome in outcomes}
         """Attempts by destination and outcome. The counters start at zero so that metrics show the first failure."""
         self.delivered_at: dict[str, float] = {}
-        """The time of each destination's last successful delivery, including refreshes."""
+        """The time of each destination's last successful delivery, including notifications that were sent again."""
         self.remarks: dict[str, str | None] = {}
         """For each destination, the problem (such as a rejected recipient) with its last partly successful delivery."""
         self.permanently_rejected: set[int] = set()
@@ -120,7 +132,10 @@ class _DestinationWorker:
         self._busy: set[str] = set()
         """The ids of the incidents with a delivery in flight."""
         self._slow: set[str] = set()
-        """The busy incidents that have waited long for a response, and no longer hold other messages back."""
+        """The incidents in ``_busy`` whose delivery has waited long for a response.
+
+        They no longer count towards ``MAX_IN_FLIGHT``, so they do not hold other messages back.
+        """
         self._last_sent_at: dict[str, float] = {}
         self._paused_until = 0.0
         self._wake = outbox._wake_events[destination.name]
@@ -142,8 +157,9 @@ class _DestinationWorker:
 
     async def _start_due(self, deliveries: asyncio.TaskGroup) -> float:
         """Start the deliveries that are due, and return the seconds until the next check."""
-        # Nothing is sent twice, because the store runs its calls in order on one thread. A delivery that finished
-        # before this query is already marked as delivered, and the incident of an unfinished one is still in _busy.
+        # This cannot send a notification twice, because the state database runs its calls in order on one thread. If a
+        # delivery finished before this query, its row is already marked as delivered. If it has not finished, its
+        # incident is still in _busy.
         query = self._store.waiting if self._pacer.is_batching else self._store.oldest_pending_per_incident
         waiting = await self._store.run(query, self._destination.name)
         now = self._outbox._clock()
@@ -186,7 +202,10 @@ class _DestinationWorker:
             self._release({pending.notification.incident.id for pending in batch})
 
     async def _mark(self, mark: Callable[[], T]) -> T:
-        """Retry a status update until it is written, so that a full disk does not cause a second delivery."""
+        """Run the database update ``mark``, retrying until it is written.
+
+        Otherwise a full disk would leave a delivered notification marked as pending, and it would be sent again.
+        """
         while True:
             try:
                 return await self._store.run(mark)
@@ -261,7 +280,10 @@ class _DestinationWorker:
             await asyncio.gather(attempt, return_exceptions=True)
 
     async def _wait(self, attempt: asyncio.Future[str | None], incidents: set[str], numbers: Sequence[int]) -> None:
-        """Wait for the attempt while the lease and the timeout allow. Mark it as unanswered if it is slow."""
+        """Wait for the attempt until it finishes, times out or this engine's lease ends.
+
+        If the attempt is slow, mark its outbox rows (``numbers``) as unanswered and keep waiting.
+        """
         clock = asyncio.get_running_loop().time
         began = clock()
         while not attempt.done():
@@ -278,7 +300,9 @@ class _DestinationWorker:
     async def _refresh(self, deliveries: asyncio.TaskGroup, waiting: set[str], now: float) -> None:
         """Resend each incident's last notification to a destination, such as Alertmanager, that lets alerts expire.
 
-        Resolves are resent too. Incidents with a pending delivery are skipped, so that a resend cannot undo a resolve.
+        The "resolved" notifications of recently closed incidents are resent too. The incidents in ``waiting`` are
+        skipped because a newer notification is pending for them. If that one says "resolved", a resend of the older one
+        could make the alert fire again.
         """
         period = self._destination.refresh_seconds or 0.0
         delivered = await self._store.run(

@@ -30,7 +30,11 @@ SIDES = ("read", "write")
 """The names of index 0 and 1 on every array's side axis."""
 
 MAX_NODES_PER_PATH = 18
-"""The most scopes that a path belongs to: one per kind, plus a second zone, zone × endpoint and zone × service."""
+"""The most scopes that one path belongs to.
+
+A path has one scope of each kind. Its router and its storage node may be in different zones, which adds a second scope
+of the kinds ``zone``, ``zone_endpoint`` and ``zone_service``.
+"""
 
 EXTRA_NODES_FOR_VIA = 3
 """The extra scopes of a path whose endpoint is reached via another: that endpoint and two zone × endpoint scopes."""

@@ -38,9 +38,10 @@ CEILING = 1e280
 """The cap on the scores (ln = 645). Capping is safe: lowering a score never makes an alarm more likely."""
 
 MAX_LATE_SUCCESSES = 3
-"""The most successes that are assumed to precede an outage although they were reported after its first failures.
+"""The most successes that may be assumed to have happened just before an outage, although they arrived after it began.
 
-This applies only to successes from the second in which the outage began.
+Failures are reported at once, but successes only when their second is over. Successes from the second in which the
+outage began can therefore arrive after its first failures. The assumption applies only to that second.
 """
 
 RATE_SECONDS = 600.0
@@ -193,9 +194,9 @@ class SequentialTest:
         if not path.any():  # steady state: no CUSUM path can fall and no success is late
             return
         if requested_at is not None and (late := self._late_mask(rows, path, n, requested_at)).any():
-            # A late success happened before the failures began, so it shrinks only the part of the score from before
-            # then. With q as the success factor, that part is estimated as q/(1 − q), which accounts for a fraction q
-            # of the score.
+            # A late success happened before the failures began. It should therefore shrink only the part of the score
+            # that had built up before them. With q as the success factor, that part is estimated as q/(1 − q), which
+            # accounts for a fraction q of the score.
             states[rows] = np.where(late, before * (1 - good + good ** (n + 1)), states[rows])
             n = np.where(late, 0, n)
         self._update_cusum(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))

@@ -1,14 +1,15 @@
 """Decide whether a failure deserves a page, a ticket or only a record ("watch") (pure).
 
-A page needs both *evidence*, meaning that the failures are not chance, and *materiality*, meaning that they cannot
-wait. Evidence alone gives a ticket, and materiality alone gives a watch. The decision is made for one *scope*, such as
-a zone or an endpoint.
+The decision is made for one *scope*, such as a zone or an endpoint. A page needs both *evidence*, meaning that the
+failures are not chance, and *materiality*, meaning that a response cannot wait. Evidence alone gives a ticket, and
+materiality alone gives a watch.
 
-A failure cannot wait if a high ratio of attempts keeps failing. Nor can it wait if it will have burned 2 % of the
-30-day error budget (the SRE workbook's paging level) by the time the on-call engineer acts. That estimate adds the
-budget burned so far to what will burn during the response at the current failure ratio. At an objective of 99.99 %, a
-failure ratio of 1 % qualifies in under five minutes, and 10 % at once. The worst ten seconds are ignored, because a
-leader fail-over heals itself and is not a trend.
+A failure is material in two cases. In the first, a high ratio of attempts keeps failing. In the second, the failure
+will have burned 2 % of the 30-day error budget (the SRE workbook's paging level) by the time the on-call engineer acts.
+
+That estimate is the budget burned so far, plus what the current failure ratio will burn until the engineer acts. At an
+objective of 99.99 %, a failure ratio of 1 % qualifies in under five minutes, and 10 % at once. The estimate ignores the
+worst ten seconds, because a leader fail-over heals itself and is not a trend.
 """
 
 from dataclasses import dataclass
@@ -40,8 +41,9 @@ FAIL_OVER_SECONDS = 5.0
 class FailureRun:
     """A stretch of failures with no recovery in between.
 
-    ``failures`` and ``attempts`` cover only its settled seconds, those old enough for the successes to have arrived
-    too.
+    Failures are reported at once, but successes arrive later in batches, so the newest seconds look worse than they
+    are. A second is *settled* once it is old enough for its successes to have arrived. ``failures`` and ``attempts``
+    cover only the settled seconds.
     """
 
     first_at: float
@@ -67,8 +69,9 @@ class FailureRun:
 def time_failing(at: NDArray[np.float64]) -> float:
     """Return the seconds spent failing, given the failure times ``at``.
 
-    Each gap counts for at most one fail-over. A zone causes one fail-over when it goes down and another when it
-    returns, and the time between them is not continued failure.
+    This is the sum of the gaps between failures, with each gap capped at ``FAIL_OVER_SECONDS``. For example, a zone
+    causes one fail-over when it goes down and another when it returns. The time between the two is not continued
+    failure.
     """
     return float(np.minimum(np.diff(np.sort(at)), FAIL_OVER_SECONDS).sum())
 

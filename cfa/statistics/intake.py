@@ -96,7 +96,11 @@ class CanaryStatistics:
         self._update_evidence([group for group in recent if not self.cube.is_check[group.path_index]], entry.host, now)
 
     def without_checks(self, rows: Rows) -> Rows:
-        """Return the rows about DynamoDB tables. Checks have a detector of their own, and add nothing to the evidence."""
+        """Return the rows about DynamoDB tables, without those of checks.
+
+        A check is a probe of anything else, such as a URL or a port. Checks have a detector of their own, and add
+        nothing to the evidence.
+        """
         is_check = self.cube.is_check.take(rows["place"])
         return rows.compress(~is_check) if is_check.any() else rows
 

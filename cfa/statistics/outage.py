@@ -19,9 +19,13 @@ SECONDS = np.array([0.0, *(seconds for _, seconds in WINDOWS[:WINDOWS_UP_TO_DAY]
 def seconds_to_detect(requests: NDArray[np.int64], failures: NDArray[np.int64] | int) -> NDArray[np.float64]:
     """Return the seconds needed to make ``failures`` requests, or NaN where there is no traffic.
 
-    ``requests`` holds request counts, with a row for each rolling window from 5 minutes to a day and a column for each
-    monitored item. The request rate comes from the shortest window that has enough requests. The next shorter window
-    had too few, so making that many requests is taken to need at least that window's length.
+    ``requests`` holds request counts. It has a row for each rolling window from 5 minutes to a day, and a column for
+    each monitored item.
+
+    The request rate comes from the shortest window that has enough requests. That rate is too high if traffic has
+    dropped recently, so the next shorter window sets a limit on it. For example, suppose that 10 failures are needed,
+    and that there were 600 requests in the last 30 minutes but only 2 in the last 5. At the 30-minute rate, 10 requests
+    would take 30 seconds. But the last 5 minutes did not bring 10 requests, so the result is 5 minutes.
     """
     enough = np.minimum(np.maximum(failures, MIN_REQUESTS_FOR_RATE), requests[-1])
     window = np.argmax(requests >= enough, axis=0)

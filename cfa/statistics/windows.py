@@ -3,9 +3,12 @@
 Counts are kept for every scope, such as a zone or an endpoint. The arrays are indexed by ``node`` (the scope's index),
 ``side`` (read or write) and ``kind`` (good, bad or excluded).
 
-Three ring buffers hold the counts: 10 s buckets for an hour, 5 min buckets for a day and 1 h buckets for 30 days. Each
-window also has a running sum, so adding counts and advancing time cost O(scopes) and a query costs O(1). A window's
-edge is as precise as its ring's buckets: 10 s for the 5 min window.
+A *bucket* holds the counts of one short period. The buckets are stored in three ring buffers: 10 s buckets for an hour,
+5 min buckets for a day and 1 h buckets for 30 days. Each window uses one of these rings, and its edge is as precise as
+that ring's buckets: 10 s for the 5 min window.
+
+Each window also has a running sum. New counts are added to the sum, and a bucket is subtracted when it becomes too old
+for the window. Adding counts and advancing time therefore cost O(scopes), and a query costs O(1).
 """
 
 import datetime as dt
@@ -120,8 +123,9 @@ class RollingWindows:
     def exclude(self, start: int, counts: Counts) -> None:
         """Reclassify good and bad ``counts`` as excluded, in the five-minute interval that begins at ``start``.
 
-        Negative counts undo an exclusion. The exact times within the interval are unknown, so each bucket contributes
-        in proportion to its count, and never more than it holds.
+        Negative counts undo an exclusion. The interval may span several buckets, and it is unknown which of them hold
+        the attempts in question. The amount is therefore split among the buckets in proportion to their counts. No
+        bucket gives up more than it holds.
         """
         nodes = np.flatnonzero(counts.any(axis=(1, 2)))
         counts = counts[nodes]
@@ -220,7 +224,11 @@ class RollingWindows:
 
 
 def _apportion(held: Counts, wanted: Counts) -> Counts:
-    """Split each column's positive ``wanted`` amount over its rows in proportion to ``held``, never exceeding it."""
+    """Split an amount among buckets in proportion to their counts, and return each bucket's portion.
+
+    ``held`` has the buckets along its first axis. For example, splitting ``wanted`` = 4 over ``held`` = [6, 2] gives
+    [3, 1]. No portion exceeds its bucket's count, and a negative ``wanted`` counts as 0.
+    """
     running = np.cumsum(np.maximum(held, 0), axis=0)
     if not len(running):
         return running

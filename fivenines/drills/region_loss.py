@@ -1,7 +1,8 @@
 """The expectations and measurements of a drill in which a whole region goes down and comes back (pure).
 
-Another region must keep serving meanwhile. The drill writes to the global table, which is replicated to all regions,
-and checks that every region has every write in the end.
+A drill causes a fault on purpose and checks how the system responds. In this one, a second region must keep serving
+while the first is down. The drill also writes to the global table, a table that is replicated to all regions. After the
+failed region returns, every region must have every one of those writes.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -28,12 +29,15 @@ class ExpectedRegionLoss(BaseModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RegionLoss:
-    """The measurements of a region-loss drill. ``region`` is the region that went down.
+    """The measurements of a region-loss drill.
 
-    ``probes`` counts the surviving region's successful probes during the outage, and ``global_probes`` those of them
-    that went to the global table. ``noticed_seconds`` is the time until the failed region's status stopped showing OK.
-    ``converged_seconds`` is the time from its return until all regions had every write. Either is None if that never
-    happened. ``scrub`` is the result of comparing the regions' items: ``clean``, or the problems.
+    * ``region``: the region that went down.
+    * ``probes``: the surviving region's successful probes during the outage.
+    * ``global_probes``: the number of those probes that went to the global table.
+    * ``noticed_seconds``: the time until the failed region's status stopped showing OK, or None if it never did.
+    * ``writes``, ``writes_failed``: the drill's acknowledged and failed writes to the global table.
+    * ``converged_seconds``: the time from the region's return until all regions had every write, or None if never.
+    * ``scrub``: the result of comparing the regions' items, which is ``clean`` or a description of the problems.
     """
 
     region: str
@@ -60,7 +64,11 @@ class RegionLoss:
 
 
 def summarize_scrub(comparisons: Sequence[Mapping[str, Any]], regions: Sequence[str]) -> str:
-    """Return ``clean`` if every region was compared with another and nothing differs, or else the problems."""
+    """Return ``clean`` if every region was compared with another and nothing differs, or else the problems.
+
+    A scrub compares the items of each table partition with their copies in another region, the ``destination``.
+    ``comparisons`` holds one result for each such comparison.
+    """
     problems = [
         f"{scrub['table']} {scrub['partition']} in {scrub['destination']}: {scrub['problem'] or str(scrub['mismatches']) + ' differ'}"
         for scrub in comparisons

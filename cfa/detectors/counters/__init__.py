@@ -1,10 +1,16 @@
 """The counter detector: finds failing tables and routes in the request counts of customers and servers.
 
-All state is in NumPy arrays, so that it scales to a million tables. The modules share these terms:
+All state is in NumPy arrays, so that it scales to a million tables. The modules share the terms below.
 
-* A *vantage* is the source of the counts: customers or servers.
-* A *subject* is one table or route as counted by one vantage.
-* A *row* is a subject's reads or writes, at array index ``2·subject + side``.
-* A *roll-up* is a row that sums a group of tables or the entire service.
-* A *tick* is one evaluation of all rows, every ten seconds.
+A *vantage* is the source of the counts: customers or servers.
+
+A *subject* is one table or route as counted by one vantage, and it has a number. For example, the table ``orders``
+might be subject 3 as customers count it, and subject 8 as servers count it.
+
+A *row* is a position in the arrays. Each subject has two rows, one for reads and one for writes; these are its two
+*sides*. The row number is ``2·subject + side``, so subject 3 has its reads in row 6 and its writes in row 7.
+
+A *roll-up* is a row that sums a group of tables or the entire service.
+
+A *tick* is one evaluation of all rows, every ten seconds.
 """

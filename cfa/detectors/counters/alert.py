@@ -1,8 +1,12 @@
 """Track one ongoing failure of one or more tables: its start time, request counts and signs of recovery (pure).
 
-:mod:`cfa.detectors.counters.incidents` creates an alert when request counts show a failure, and updates it at each
-"tick" (every ten seconds). The alert refers to rows of the count arrays; a row is one table's reads or writes. The
-failure's start, or "change point", is estimated afterwards from the recent counts, which are kept in time slots.
+:mod:`cfa.detectors.counters.incidents` creates an alert when request counts show a failure. It then updates the alert
+at each *tick*, the evaluation that runs every ten seconds.
+
+The alert lists what is failing as *rows* of the count arrays. A row is one table's reads or its writes.
+
+A failure is noticed some time after it begins. Its start, the *change point*, is therefore estimated by looking back
+through the recent counts. Those are kept in *slots*, each of which covers ten seconds or a minute.
 """
 
 from dataclasses import dataclass, field, fields
@@ -115,7 +119,8 @@ class CounterAlert:
 
     @staticmethod
     def _recent_slots(rows: Rows, counter_set: CounterSet) -> list[tuple[int, int, int]]:
-        # A failure of very many rows has only just begun, and summing an hour of all of them would take a second.
+        # If this many rows fail, the failure has only just begun, so the last five minutes are enough. Summing a whole
+        # hour of all those rows would take a second.
         return list(counter_set.tables.rings.recent_slots(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
 
     def _add_slots(self, slots: list[tuple[int, int, int]]) -> None:

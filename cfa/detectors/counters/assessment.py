@@ -1,8 +1,11 @@
 """Compare every table's failures with its objective, in each rolling window from 5 minutes to 30 days (pure).
 
-For each row (one table's reads or writes) and window there are two results. The burn rate is the failure ratio divided
-by the ratio that the objective allows (p0), so a rate above 1 spends the error budget too fast. The verdict is OK,
-breach, not enough evidence or unobserved.
+A *row* holds the counts of one table's reads or of its writes. Each row gets two results for each window.
+
+The first is the *burn rate*: the failure ratio divided by the ratio that the objective allows (p0). For example, if 0.1
+% of requests may fail and 0.5 % do, the burn rate is 5. A rate above 1 spends the error budget too fast.
+
+The second is the *verdict*: OK, breach, not enough evidence or unobserved.
 
 This runs every ten seconds, vectorized in chunks that fit the CPU cache. The results serve the API and metrics, and
 rank the tables of an incident.
@@ -89,11 +92,16 @@ class WindowAssessment:
 
 
 def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np.bool_]:
-    """Return a mask of the rows whose failures are too many to be chance; all must exceed their allowed number.
+    """Return a mask of the rows whose failures are too many to be chance.
 
-    A row is in breach if :func:`cfa.statistics.objective.binomial_tail` is at most ``VERDICT_ALPHA``. Chernoff's upper
-    bound on that tail, exp(−n·KL) with KL the Kullback–Leibler divergence, is cheaper. The tail itself is computed only
-    where the bound is inconclusive.
+    Pass only rows that have more failures than their objective allows.
+
+    The binomial tail is the probability that a row which just meets its objective has at least this many failures
+    (:func:`cfa.statistics.objective.binomial_tail`). A row is in breach if the tail is at most ``VERDICT_ALPHA``.
+
+    The tail is expensive to compute, so a cheaper upper bound on it is tried first. This is Chernoff's bound,
+    exp(−n·KL), where KL is the Kullback–Leibler divergence. The tail itself is computed only where the bound is
+    inconclusive.
     """
     limit = -log(VERDICT_ALPHA)
     ratio = failures / attempts

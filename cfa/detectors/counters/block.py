@@ -1,11 +1,14 @@
-"""Update the rolling windows, failure evidence and verdicts of a set of rows every ten seconds (pure).
+"""Update the rolling windows, failure evidence and verdicts of a set of tables every ten seconds (pure).
 
-A row counts the reads or the writes of one table, or of a roll-up (the sum of a group of tables or of the service).
-:class:`cfa.detectors.counters.counter_set.CounterSet` has one :class:`RowBlock` for tables and one for roll-ups, and
-calls :meth:`RowBlock.tick` on both.
+The counts are arrays with one element per *row*. A table has one row for its reads and one for its writes. A *roll-up*
+is a row that sums a group of tables or the whole service.
 
-A row's evidence is a score M that grows with failures and is significant once it reaches a threshold A. To save work,
-only rows that have just failed or are "hot" (already have some evidence) get their score updated.
+:class:`cfa.detectors.counters.counter_set.CounterSet` has one :class:`RowBlock` for tables and one for roll-ups. Every
+ten seconds it calls :meth:`RowBlock.tick` on both; one such update is a *tick*.
+
+A row's *evidence* is a score M that grows with failures. Once M reaches a threshold A, the failures are considered more
+than chance. A row that already has some evidence is called *hot*. To save work, a tick updates the score only of hot
+rows and of rows that have just failed.
 """
 
 from collections.abc import Iterator, Sequence
@@ -26,13 +29,18 @@ from cfa.statistics.packing import pack, unpack
 MAX_UPDATES_PER_TICK = 100_000
 """The most rows whose evidence is updated in one tick.
 
-If more fail at once they take turns, and the few roll-ups still detect the outage immediately.
+If more rows fail at once, each tick updates a different subset of them. Such a large outage is still detected
+immediately, because the roll-ups are few and are all updated.
 """
 
 
 @dataclass(frozen=True, slots=True)
 class SlotCounts:
-    """Dense (good, bad, excluded) counts for the ten seconds from ``at``; a kind without counts is None."""
+    """The requests of the ten seconds from ``at``.
+
+    ``counts`` holds three arrays, for good, bad and excluded requests, each with one element per row. An array is None
+    if there were no such requests.
+    """
 
     at: int
     counts: tuple[Counts | None, ...]

@@ -1,12 +1,17 @@
 """Collect the request counts of all tables, sum them by group and service, and evaluate them every 10 s (pure).
 
-Counts are held in arrays. Each table has a "subject" number for each vantage (customers or servers) that counts it, and
-each subject has two rows, for reads and for writes. A "roll-up" is an extra row that sums a group of tables or the
-whole service. Incoming counts wait in ten-second slots until the next evaluation, which is called a "tick".
+Both customers and servers count requests, and the source of a count is its *vantage*. A table gets a separate number,
+its *subject* number, for each vantage that counts it.
 
-Time comes only from the entries of the collector's feed, so the same entries in the same order give the same results.
-Right after a tick no counts are waiting. A checkpoint made at that moment therefore corresponds to exactly one position
-(cursor) in the feed.
+The counts are held in arrays, in which each subject has two *rows*. For example, subject 3 has its reads in row 6 and
+its writes in row 7. A *roll-up* is an extra row that sums a group of tables or the whole service.
+
+The evaluation every ten seconds is called a *tick*. Until the next tick, incoming counts wait in *slots*, one for each
+ten-second period in which the requests were made.
+
+The counts arrive on the collector's *feed*, an ordered stream of entries. Time comes only from those entries, so the
+same entries in the same order give the same results. Right after a tick no counts are waiting. A checkpoint made at
+that moment therefore corresponds to exactly one position (cursor) in the feed.
 """
 
 from collections.abc import Sequence

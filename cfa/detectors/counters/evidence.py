@@ -2,18 +2,24 @@
 
 Each row (one table's reads or writes) has an evidence score M. Failures multiply the score up and successes let it
 decay. When M reaches the threshold A, the row is failing more often than its objective allows. For example, if 0.1 % of
-requests may fail, one failure in a thousand keeps M small, whereas a run of failures makes it grow exponentially. M is
-the mean of several states, one for each "alternative", which is a hypothesis about how bad the failure is. This is a
-mixture Shiryaev–Roberts detector. The quotient M / A is called the e-value.
+requests may fail, one failure in a thousand keeps M small, whereas a run of failures makes it grow exponentially. The
+quotient M / A is called the *e-value*, so a row is significant at an e-value of 1.
+
+The test does not know in advance how bad a failure will be. It therefore tries several guesses, called *alternatives*,
+such as "10 % of requests fail". Each alternative keeps its own score, called its *state*, and M is the mean of the
+states. This is a mixture Shiryaev–Roberts detector.
 
 Successes alone never take a row over its threshold, and the effect of n successes has a closed form. A row is therefore
 updated only when it fails or already has some evidence, and all its successes since the last update are applied in one
 step. A healthy row costs nothing.
 
-Counters do not show the order of failures. The seven alternatives of :mod:`cfa.statistics.evidence` must then assume
-the least favourable order, all failures in a row. They would miss, for example, a 5 % failure ratio at 1,000 requests a
-second. This module adds alternatives that do not depend on order: a failure multiplies the state by u, and a success by
-v. Let p0 be the allowed failure ratio after a success, and c the allowed ratio right after a failure. The product
+Counters do not show the order of failures. The order matters to the seven alternatives of
+:mod:`cfa.statistics.evidence`, because there a failure that directly follows another counts for less. Those
+alternatives must assume the least favourable order, all failures in a row. They would miss, for example, a 5 % failure
+ratio at 1,000 requests a second.
+
+This module therefore adds alternatives that do not depend on order: a failure multiplies the state by u, and a success
+by v. Let p0 be the allowed failure ratio after a success, and c the allowed ratio right after a failure. The product
 u^failures · v^successes / H is then an e-process (it is not expected to grow while the row is healthy) in any order if
 
     c·u < 1,   H = (1−c)·v / (1−c·u),   v = 1 / (1 − p0 + p0·u·(1−c)/(1−c·u))

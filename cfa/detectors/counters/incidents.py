@@ -6,10 +6,14 @@ group. It is service-wide if a large fraction of all tables fails, or if the ser
 When a failure spreads, one open incident widens its scope and keeps its id, and the others are merged ("folded") into
 it.
 
-A failure is first tracked as an alert, and gets an incident once it has lasted long enough. The counts are evaluated
-every ten seconds (a "tick"), separately for each vantage: customers and servers. Each table has a "subject" number per
-vantage, and two rows, for reads and writes, so ``row // 2`` is the subject. A "roll-up" is a row that sums a group of
-tables or the whole service.
+A failure is first tracked as an *alert*, and gets an incident once it has lasted long enough. The counts are evaluated
+every ten seconds, and one evaluation is a *tick*.
+
+Customers' counts and servers' counts are evaluated separately. The source of a count is its *vantage*, and a table has
+a separate *subject* number for each vantage.
+
+Each subject has two *rows* in the count arrays. For example, subject 3 has its reads in row 6 and its writes in row 7,
+so ``row // 2`` is the subject. A *roll-up* is a row that sums a group of tables or the whole service.
 """
 
 from collections.abc import Callable
@@ -148,7 +152,8 @@ class TableIncidents:
         """Return the table rows to blame when a roll-up shows significant failures but no single table does.
 
         These are the rows in the roll-up that exceed their allowed failure ratio. If the roll-up would be healthy
-        without the worst few of them, return only those few: two fail-overs within a minute are not a service outage.
+        without the worst few of those rows, return only those few. For example, two tables that each have a leader
+        fail-over within a minute are not a service outage.
         """
         burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
         is_service = (rollups < SERVICE_ROWS).any()

@@ -1,8 +1,11 @@
 """Constants for detecting failing tables from request counts: windows, and when incidents open and close (pure).
 
-A row is one table's reads or writes. Its evidence is measured as an e-value, which is significant at 1; see
-:mod:`cfa.detectors.counters.evidence`. Values marked [alarms] come from simulating that test together with the
-conditions for paging and closing.
+Reads and writes are counted separately. A *row* holds the counts of one table's reads or of its writes.
+
+Each row has an *e-value*, a score that grows when the row fails more often than its objective allows. At 1 or above,
+the failures are considered more than chance. :mod:`cfa.detectors.counters.evidence` computes this score.
+
+Values marked [alarms] come from simulating that test together with the conditions for paging and closing.
 """
 
 from dataclasses import dataclass
@@ -13,10 +16,13 @@ TICK_SECONDS = 10
 
 @dataclass(frozen=True, slots=True)
 class WindowSegment:
-    """One rolling window of ``seconds``, and the ``width`` in seconds of the slots that hold its oldest counts.
+    """One rolling window of ``seconds``, and the ``width`` in seconds of the time slots that hold its oldest counts.
 
-    A window reuses the counts of the next shorter window and stores only the older remainder, its segment. It starts at
-    a slot boundary, so it is never shorter than its name says, and longer by less than ``width``.
+    A window reuses the counts of the next shorter window, and stores only the older remainder. That remainder is its
+    *segment*. For example, the 30-minute window stores only the counts from 5 to 30 minutes ago.
+
+    A window starts at a slot boundary. It is therefore never shorter than its name says, and longer by less than
+    ``width``.
     """
 
     name: str
@@ -48,16 +54,23 @@ Each must be below 1 / :data:`cfa.config.policy.CLUSTERING`.
 HOT_LOG_E = -16.0
 """Rows whose log e-value exceeds this are "hot" and are updated at every tick.
 
-The limit is this low because n rows that fail together need only an e-value of 1/n each, and ln(1 / 2 million) is
-−14.5.
+One row alone needs an e-value of 1 to be significant, but n rows that fail together need only 1/n each. The limit must
+therefore be low enough for two million rows failing together, and ln(1 / 2 million) is −14.5.
 """
 
 MIN_UPDATE_RATE = 1.0
-"""The minimum updates per second assumed for a row's threshold, so that a quiet start does not lower it."""
+"""The minimum updates per second assumed when a row's alarm threshold is computed.
+
+The threshold grows with the request rate. Without this minimum, a row that starts quietly would get too low a
+threshold.
+"""
 
 
 SUSTAINED_SECONDS = 3 * TICK_SECONDS
-"""The minimum duration of an incident; a leader fail-over takes 3 to 5 s, heals itself and may span two ticks."""
+"""The time for which a failure must last before it becomes an incident.
+
+This keeps a leader fail-over from opening one. A fail-over heals itself in 3 to 5 s, but may show in two ticks.
+"""
 TICKET_SECONDS = 60.0
 """The delay before a ticket opens, so that a failure that becomes a page within a minute is reported only once."""
 SERVICE_PAGE_RATIO = 0.1

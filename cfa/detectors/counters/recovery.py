@@ -17,7 +17,10 @@ def clear_ratio(failure_ratio: float) -> float:
 
 
 def shows_recovery(failures: int, attempts: int, failure_ratio: float) -> bool:
-    """Return whether, at p_clear, the Poisson probability of so few failures is at most ``CLEAR_CONFIDENCE``."""
+    """Return whether there are too few failures for the table still to be failing at the ratio p_clear.
+
+    That is the case if the Poisson probability of so few failures, at that ratio, is at most ``CLEAR_CONFIDENCE``.
+    """
     mean = attempts * clear_ratio(failure_ratio)
     if failures >= mean:
         return False

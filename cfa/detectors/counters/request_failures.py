@@ -4,11 +4,13 @@ Canaries (our own probes) cover only one table and a few routes, but customers a
 them. Those counts arrive on the collector's main feed, and the evaluator passes each entry to
 :class:`RequestFailureDetector`. A service's route is treated like a table.
 
-Two kinds of counts are ignored. Tables that canaries probe are left to the canary detector, because servers count the
-probes too. Counts from storage nodes would count the same requests a second time.
+Two kinds of counts are ignored. The first is the counts of tables that canaries probe. Servers count those probes too,
+so such tables are left to the canary detector. The second is the counts from storage nodes, because the routers in
+front of them have already counted the same requests.
 
-The vantage of a count is who reported it: customers or servers. Each table has a "subject" number per vantage, and two
-array rows: ``2·subject`` for reads and ``2·subject + 1`` for writes. Reads and writes are called sides.
+The *vantage* of a count is who reported it: customers or servers. Each table has a separate *subject* number for each
+vantage. Each subject has two *rows* in the count arrays: ``2·subject`` for reads and ``2·subject + 1`` for writes.
+Reads and writes are called *sides*.
 """
 
 from collections import Counter
@@ -38,9 +40,10 @@ from fivenines_core.wire.series import FeedEntry, Reading, Series, service_of
 MAX_SUBJECTS = 4_000
 """The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""
 MASKED_RATIO = 0.05
-"""Retries are said to mask failures if SDK calls fail at most this fraction as often as single requests do.
+"""The limit for concluding that retries hide a failure from customers.
 
-The comparison uses the upper confidence bound of the calls' failure ratio.
+An SDK call fails only if all its retries fail. Retries hide the failure if calls fail at most this fraction as often as
+single requests do. The comparison uses the upper confidence bound of the calls' failure ratio.
 """
 ONE_CUSTOMER_ALONE = "one_customer_alone"
 MAX_ROWS_SAMPLED = 100
@@ -89,7 +92,10 @@ class RequestFailureDetector:
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
         self._probed_tables: set[str] = set()
         self._attempt_reporters: set[tuple[str, str]] = set()
-        """The (customer, table) pairs that report single attempts; their calls would count the same requests twice."""
+        """The (customer, table) pairs for which the customer reports every single attempt.
+
+        Their counts of whole SDK calls are not added, because that would count the same requests twice.
+        """
 
     def ingest(self, entry: FeedEntry) -> None:
         """Count a feed entry from a customer or server. For a canary's entry, only record which tables it probes."""

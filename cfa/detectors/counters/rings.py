@@ -1,12 +1,19 @@
-"""Keep exact request counts for every row (a table's reads or writes) over rolling windows up to 30 days (pure).
+"""Keep exact request counts for every table over rolling windows from 5 minutes to 30 days (pure).
 
-Each count is stored once, in time slots that get wider with age. The last 5 minutes form one segment of 10 s slots, the
-time from 5 to 30 minutes ago forms a segment of 1 min slots, and so on
-(:data:`cfa.detectors.counters.policy.SEGMENTS`). A slot that becomes too old for its segment moves into a wider slot of
-the next segment. A slot is thus a list of immutable parts, which are merged once the slot is complete.
+The counts are arrays with one element per *row*. A row stands for one table's reads or its writes.
 
-Each segment keeps a running sum, and a window adds up segments: the 30-minute window is the sum of the first two. A
-ten-second update therefore only has to add one slot and move one.
+Time is divided into *slots*. A slot holds the counts of all rows for one short period, such as 12:00:00 to 12:00:10.
+
+Older counts need less detail, so slots get wider with age. The slots of one age range form a *segment*. The first
+segment covers the last 5 minutes in ten-second slots. The second covers 5 to 30 minutes ago in one-minute slots, and so
+on (:data:`cfa.detectors.counters.policy.SEGMENTS`). Each count is stored in only one segment.
+
+When a slot becomes too old for its segment, its counts move into a slot of the next segment. For example, six
+ten-second slots move, one after another, into the same one-minute slot. That slot does not add them up as they arrive.
+It keeps each arrival unchanged in a list, as a *part*, and merges the parts into one when the last has arrived.
+
+Each segment keeps a running sum of its slots. A *window* is the sum of the newest segments: the 30-minute window is the
+first segment plus the second. A ten-second update therefore only has to add one slot and move one.
 """
 
 from collections.abc import Iterator
@@ -23,12 +30,16 @@ from cfa.statistics.packing import unpack
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
 MAX_PARTS_PER_SLOT = 12
-"""The most parts that a slot may have. Late counts add parts; beyond this limit they are merged early."""
+"""The most parts that a slot may have before they are merged early. Counts that arrive late add extra parts."""
 
 
 @dataclass(frozen=True, slots=True)
 class SlotPart:
-    """An immutable piece of one slot's counts, with a column each for good, bad and excluded; ``number`` is its id."""
+    """Counts that were added to a slot in one step; they never change afterwards.
+
+    ``columns`` holds three compressed arrays, for the good, bad and excluded requests. Each has one count per row, or
+    is None if all its counts are 0. ``number`` is the part's id.
+    """
 
     number: int
     columns: tuple[PackedColumn | None, ...]
@@ -45,9 +56,12 @@ Slots = dict[int, list[SlotPart]]
 class SegmentedWindows:
     """The rolling windows of all rows.
 
-    ``slots[segment]`` maps a slot number (its start time divided by its width) to the slot's parts.
-    ``sums[kind][segment, row]`` is a segment's running sum, where the kind is good, bad or excluded. ``parts_made``
-    counts the parts ever created, and supplies their ids.
+    ``slots[segment]`` maps a slot number to the list of that slot's parts. A slot's number is its start time divided by
+    its width.
+
+    ``sums[kind][segment, row]`` is a segment's running sum, where the kind is good, bad or excluded.
+
+    ``parts_made`` counts the parts ever created, and supplies their ids.
     """
 
     def __init__(self) -> None:
@@ -124,7 +138,7 @@ class SegmentedWindows:
                 column.subtract_from(self.sums[kind][i])
 
     def _merge_complete(self, i: int) -> None:
-        """Merge the parts of each slot that will receive nothing more from the previous segment."""
+        """Merge the parts of each slot in segment ``i`` that will receive nothing more from segment ``i - 1``."""
         if not i:
             return
         before, width = SEGMENTS[i - 1].width, SEGMENTS[i].width
@@ -139,7 +153,7 @@ class SegmentedWindows:
         parts[:] = [SlotPart(self.parts_made, columns)]
 
     def window(self, window: int, rows: Rows | slice) -> tuple[Counts, ...]:
-        """Return the good, bad and excluded counts of ``rows`` in a window."""
+        """Return the good, bad and excluded counts of ``rows`` in a window, given as an index into ``SEGMENTS``."""
         return tuple(sums[: window + 1, rows].sum(axis=0) for sums in self.sums)
 
     def recent_slots(self, rows: Rows, segments: int) -> Iterator[tuple[int, int, int]]:

@@ -1,8 +1,11 @@
 """Build the JSON for ``GET /v1/tables``: the rolling windows of tables, groups and the whole service (pure).
 
-A vantage is the source of the counts: customers or servers. Each table has a "subject" number for each vantage. Subject
-n has two "sides" in the count arrays: row 2n for reads and row 2n + 1 for writes. A group of tables and the whole
-service have the same two rows in ``counter_set.rollups``.
+A *vantage* is the source of the counts: customers or servers. Each table has a separate *subject* number for each
+vantage.
+
+Reads and writes, the two *sides*, are counted in separate *rows* of the count arrays. Subject n has row 2n for reads
+and row 2n + 1 for writes. Each group of tables, and the whole service, has such a pair of rows in
+``counter_set.rollups``.
 """
 
 import numpy as np

@@ -1,10 +1,13 @@
 """Track one alert about failing probes: its scope, its state and the attempts since its first failure (pure).
 
 An alert is the canary detector's working state for one failing *scope*, such as a zone or a router. The incident that
-people see is built from it. Attempts arrive as rows (:mod:`cfa.statistics.attempts`) and are counted once.
+people see is built from the alert.
 
-Successes after the last failure are counted separately, as the *tail*. If another failure follows, they become part of
-the incident's counts. Otherwise they are evidence that the incident is over.
+Probe attempts arrive as numbered *rows* (:mod:`cfa.statistics.attempts`). The alert remembers the number of the last
+row that it counted, so no row is counted twice.
+
+Successes after the last failure are counted separately, as the *tail*. If another failure follows, those successes
+become part of the incident's counts. Otherwise they are evidence that the incident is over.
 """
 
 from collections import Counter
@@ -111,9 +114,10 @@ class ProbeAlertCounts:
             self.wrong_hosts[path.host] += int(row["wrong"])
 
     def extend_back(self, at: float, bad: int, good: int) -> None:
-        """Extend the counts back to ``at``, beyond the retained rows, given the failures and successes since then.
+        """Move the start of the counts back to ``at``, for a failure that began before the oldest row still stored.
 
-        The confirmation probes are scaled up in proportion.
+        ``bad`` and ``good`` are the failures and successes since ``at``. The number of confirmation probes in that time
+        is unknown, so it is scaled up in proportion to the attempts.
         """
         counted_before = max(1, self.attempts + self.tail)
         self.first_failure_at = at

@@ -1,12 +1,14 @@
 """Track the scopes that are blamed for failures from one scan to the next, and match them to open alerts (pure).
 
-A *scan* (:mod:`cfa.detectors.store.scan`) blames recent probe failures on a few scopes, such as a zone or a router.
-Each result is an *explanation*, whose ``node`` is the scope's index. A *candidate* follows one explanation across
-consecutive scans.
+A *scope* is a part of the system, such as a zone or a router. A *scan* (:mod:`cfa.detectors.store.scan`) blames the
+recent probe failures on a few scopes. It returns one *explanation* for each, whose ``node`` is the scope's index.
+
+A single scan can blame the wrong scope by chance. A *candidate* therefore records for how long consecutive scans have
+blamed the same scope.
 
 This module also finds alerts to *fold* (merge) into a broader one, such as a router's alert into its zone's. That
-happens only if the scan no longer blames the narrow scope and nearly all of its failures lie inside the broad one. Both
-conditions keep an independent fault from being hidden.
+happens only if the scan no longer blames the narrow scope and nearly all of the narrow scope's failures lie inside the
+broad one. Both conditions keep an independent fault from being hidden.
 """
 
 from collections.abc import Iterator
@@ -118,7 +120,7 @@ class CandidateScope:
 def update_candidates(
     previous: dict[int, CandidateScope], explanations: tuple[Explanation, ...], rows: Rows, context: EvaluationContext
 ) -> dict[int, CandidateScope]:
-    """Return the candidates after a scan. Each counts only the ``rows`` that higher-ranked explanations leave over."""
+    """Return the candidates after a scan. Each counts only the ``rows`` that no higher-ranked explanation covers."""
     candidates: dict[int, CandidateScope] = {}
     for i, e in enumerate(explanations):
         before, candidate = explanations[:i], previous.get(e.node)

@@ -1,13 +1,15 @@
 """Hold everything that the canary detector needs for one evaluation, with helpers to query it (pure).
 
 The canary detector opens incidents when probes fail. Each time it runs, the evaluator hands it a read-only
-:class:`EvaluationContext` with the recent probe results, the statistics and the servers' own reports. The context also
-prepares the *scan*, the search for where the failures are (:mod:`cfa.detectors.store.scan`).
+:class:`EvaluationContext` with the recent probe results, the statistics and the servers' own reports.
 
 A *scope* is a part of the system that can be blamed, such as a zone or an endpoint. In the code, ``node`` is a scope's
-index and ``side`` is read or write. A scope's *evidence* measures how unlikely its failures would be if it met its
-availability objective. A *slow burn* is a failure ratio that exceeds the objective but is too low to show within one
-minute.
+index and ``side`` is read or write. The context prepares the *scan*, the search for the scopes that best explain the
+failures (:mod:`cfa.detectors.store.scan`).
+
+A scope's *evidence* measures how unlikely its failures would be if it met its availability objective. The evidence
+builds up over time, so it can also reveal a *slow burn*. That is a failure ratio which exceeds the objective but is too
+low to show within one minute.
 """
 
 from collections.abc import Callable, Collection, Iterator
@@ -81,7 +83,11 @@ class EvaluationContext:
     untrusted_hosts: tuple[str, ...]
     silent_zones: tuple[str, ...]
     blamed: tuple[int, ...]
-    """The scopes of incidents whose failures are recent enough to be included in the servers' counts."""
+    """The scopes of the open or closed incidents that had a failure in the last minute.
+
+    The servers' own request counts (``servers``) are kept for a minute, so they may still include errors from these
+    scopes. This list allows those errors to be left out when the servers are assessed for an unrelated incident.
+    """
 
     def received_since(self, at: float) -> Rows:
         """Return the rows that arrived at or after ``at``; rows are stored in order of arrival."""
@@ -155,9 +161,10 @@ class EvaluationContext:
     def build_scan(self, explained: NDArray[np.bool_], favoured: Collection[int] = ()) -> ScopeScan | None:
         """Return a scan of the attempts since ``since`` without the ``explained`` rows, or None if none failed.
 
-        Confirmation probes are extra probes sent after a failure. They are included only if at least half of them fail,
-        because they then locate a complete outage sooner than scheduled probes would. In a partial outage they would
-        bias the scan: they pile up where the failure was first seen, and leave too few attempts elsewhere.
+        Confirmation probes are extra probes sent after a failure. If at least half of them fail, the outage is taken to
+        be complete, and they are included because they locate it sooner than scheduled probes would. Otherwise they are
+        left out. In a partial outage they would bias the scan, because they pile up where the failure was first seen
+        and leave too few attempts elsewhere.
         """
         rows = self.rows.compress(~explained & (self.rows["at"] >= self.since))
         confirmations = rows[rows["confirm"]]
@@ -188,9 +195,9 @@ class EvaluationContext:
         """Return the scope kinds that the scan must not blame because there are no other canaries to compare with.
 
         The scan can blame the canaries themselves: one host (``observer``) or one zone's hosts (``observer_zone``).
-        That is unjustified if no other host or zone has reported since the failures began. For example, when two of
-        three zones lose power, only the third zone's canaries remain. Most of their probes fail, but the fault is the
-        service's.
+        Blaming them is unjustified if no other host or zone has reported since the failures began. For example, when
+        two of three zones lose power, only the third zone's canaries remain. Most of their probes fail, but the fault
+        is the service's.
         """
         began = float(rows["at"][rows["bad"] > 0].min())
         if self.at - began < REPORT_DELAY_SECONDS:

@@ -1,9 +1,12 @@
 """Open, update and close incidents for failing canary probes (pure).
 
-Before each evaluation, a *scan* (:mod:`cfa.detectors.store.scan`) blames the recent failures on a few *scopes*, such as
-a zone or a router. Each blamed scope is an *explanation*; its ``node`` is the scope's index, and its *gain* scores how
-well it fits. This module tracks each explanation as an *alert*, and opens an incident once the alert deserves a page or
-a ticket.
+A *scope* is a part of the system, such as a zone or a router. Before each evaluation, a *scan*
+(:mod:`cfa.detectors.store.scan`) blames the recent failures on a few scopes.
+
+The scan returns one *explanation* for each blamed scope. An explanation's ``node`` is the scope's index, and its *gain*
+scores how well the scope fits the failures.
+
+This module tracks each explanation as an *alert*, and opens an incident once the alert deserves a page or a ticket.
 
 Four rules keep one fault from opening many incidents:
 
@@ -54,10 +57,13 @@ from fivenines_core.wire.series import service_of
 RESCOPE_NATS = 5.0
 RESCOPE_NATS_LATER = 15.0
 RESCOPE_STABLE_SECONDS = 2.0
-"""An open incident changes scope once another explanation's gain has been this much higher for this long.
+"""The conditions under which an open incident changes its scope.
 
-Gains are in nats (natural-log units). Incidents older than the scan window need the larger margin: they have been
-compared many times, so a chance win is more likely.
+Another explanation's gain must be higher by ``RESCOPE_NATS``, and the scan must have blamed that scope for
+``RESCOPE_STABLE_SECONDS``. Gains are in nats (natural-log units).
+
+An incident older than the scan window needs the larger margin, ``RESCOPE_NATS_LATER``. Its scope has been compared with
+others many times, so one of them is more likely to win by chance.
 """
 
 REFRESH_SECONDS = 1.0
@@ -319,8 +325,8 @@ class CanaryDetector:
     def _is_disproved(self, alert: ProbeAlert, context: EvaluationContext) -> bool:
         """Return whether trusted hosts have reported for long enough to show that the scope is healthy.
 
-        This is for an alert whose failures all came from hosts that are no longer trusted. A lack of data does not end
-        it.
+        This is for an alert whose failures all came from hosts that are no longer trusted. Such an alert must not close
+        merely because no data arrives.
         """
         rows, needed = context.rows, quiet_seconds_needed(alert.returns)
         if not len(context.received_since(context.at - 10)) or context.at - float(rows["received"][0]) < needed:

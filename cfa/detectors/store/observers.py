@@ -17,7 +17,11 @@ from fivenines_core.wire.series import Health
 LONE_OBSERVER = "lone_witness"
 MIN_LONE_FAILURES = 5
 CONFIRMATION_RATIO = 0.2
-"""Another host in the zone contradicts a failing host if its failure ratio is below this fraction of that host's."""
+"""The limit for concluding that a failing host is itself at fault.
+
+A second host in the same zone *contradicts* the failing host if it fails less than this fraction as often. For example,
+a host that fails 50 % of its probes is contradicted by one that fails under 10 %.
+"""
 
 TRUST_AGAIN_SECONDS = 20.0
 TRUST_AGAIN_SUCCESSES = 46

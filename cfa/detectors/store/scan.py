@@ -48,7 +48,7 @@ MIN_CONTRAST_GAIN = 8.0
 """The minimum gain of a scope picked by its contrast with the attempts outside it."""
 
 ALTERNATIVES = 2
-"""The number of first picks that are excluded in turn, to see whether the search does better without them."""
+"""The number of extra searches. Each forbids the first picks of the earlier ones, to see if another start is better."""
 
 REFINEMENT_NATS = log(3) + 1.0
 """The penalty for each qualifier such as "only fresh" or "only writes": three choices, plus a bias against them."""

@@ -26,10 +26,13 @@ from fivenines_core.wire.series import FeedEntry, TargetState
 REMEMBERED_SECONDS = 60.0
 MIN_SERVER_FAILURES = 3
 MIN_RATIO_OF_CLIENT_FAILURES = 0.25
-"""Servers count as bad if they report at least this fraction of the failures that canaries saw in the same minute."""
+"""The fraction of the canaries' failures that the servers must report too, in the same minute, to count as bad."""
 
 HEALTHY_AFTER_SECONDS = 2.5
-"""Only a scrape this long after the first failure can show healthy servers; an earlier one mostly predates it."""
+"""The time after the first failure from which a scrape can show that the servers are healthy.
+
+A scrape counts the requests since the previous scrape, so an earlier one mostly covers the time before the failure.
+"""
 
 BEFORE_SERVERS = frozenset({str(Phase.DNS), str(Phase.TLS)})
 """Phases that fail before a server can count a request."""
@@ -135,7 +138,11 @@ class ServersView:
         return max(views)
 
     def _current_targets(self) -> list[TargetState]:
-        """Return each target's latest state. States are sent only on change, so newer counts mean that it is up."""
+        """Return the latest state of each scrape target.
+
+        A target's state is sent only when it changes. If request counts from the target arrived after its last state,
+        the target is therefore taken to be up.
+        """
         states = []
         for name, state in sorted(self.targets.items()):
             last_seen = self.last_seen_at.get(name, 0.0)

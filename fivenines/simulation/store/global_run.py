@@ -22,25 +22,34 @@ from fivenines.simulation.store.splitting import SplitWorkload
 from fivenines.simulation.store.world import TABLE
 
 MODES: dict[int, Mode] = {19: "eventual", 39: "strong"}
-"""The table's consistency mode by ``seed % MODULUS``. These runs are rare, as each costs several ordinary ones."""
+"""The seeds that get a multi-region run, and the consistency mode of the global table in that run.
+
+Every simulation is generated from a random seed. The key here is the remainder of the seed divided by ``MODULUS``.
+Seeds 19, 59, 99 … therefore test an eventually consistent table, and seeds 39, 79, 119 … a strongly consistent one. All
+other seeds simulate a single region, because a multi-region run costs as much as several single-region runs.
+"""
 MODULUS = 40
 SETTLE_SECONDS, OUTAGE_SECONDS, FAULTY_SECONDS, RECOVERY_SECONDS = 4.0, 8.0, 30.0, 18.0
 
 
 def mode_of(seed: int) -> Mode | None:
-    """Return the consistency mode of the seed's global table, or None if the seed has a single region."""
+    """Return the consistency mode of the global table for ``seed``, or None if that seed simulates a single region."""
     return MODES.get(seed % MODULUS)
 
 
 class GlobalRun:
-    """One multi-region run with its regions, clients and planned faults. Create it inside a virtual loop."""
+    """One multi-region run with its regions, clients and planned faults.
+
+    Create it inside the simulation's event loop, which runs on virtual time.
+    """
 
     def __init__(self, seed: int, mode: Mode, recorder: RunRecorder) -> None:
         self._recorder, self._strong, self._history = recorder, mode == "strong", History()
         rng = self._rng = random.Random(f"{seed} regions")
         count = 3 if self._strong else rng.choice([2, 2, 3])
         self.regions = SimulatedRegions(seed, recorder, mode, count=count, witness=self._strong and rng.random() < 0.5)
-        # Strong tables need contention. Eventual ones need many items, because only an item's last writes are checked.
+        # A strongly consistent table is tested with few items, so that clients compete for them. An eventually
+        # consistent table needs many items, because only the last writes to each item are checked.
         weights = (
             (OperationKind.PUT, 2.0),
             (OperationKind.PUT_IF, 1.0),
@@ -59,10 +68,10 @@ class GlobalRun:
         self._planned_faults = {name: self._plan_faults() for name in self.regions.worlds}
 
     def _plan_faults(self) -> tuple[PlannedFault, ...]:
-        """Plan one region's faults, with one wall-clock offset for all of its nodes.
+        """Plan one region's faults. All of the region's nodes get the same wall-clock offset.
 
-        Disk damage is left out. After deliberate damage the run tolerates logged errors, which would hide the errors
-        that the scrub (the background comparison of replicas) logs.
+        Disk damage is left out. A run that damages a disk on purpose has to tolerate errors in the log. It would then
+        also overlook the errors logged by the scrub, the background comparison of replicas.
         """
         nodes: dict[str, tuple[str, ...]] = {zone: (f"{zone}-node-1",) for zone in self.regions.zones}
         faults = plan_faults(self._rng, FaultTargets(nodes), begins_at=0.0, ends_at=FAULTY_SECONDS)
@@ -119,7 +128,8 @@ class GlobalRun:
         for name, executor in executors.items():
             executor.schedule(self._planned_faults[name], self._recorder.now())
         traffic = asyncio.create_task(self._run_traffic(FAULTY_SECONDS))
-        # The traffic ends during a cut, so that the last writes of many items are concurrent.
+        # The second cut lasts until the traffic ends. The last writes to many items are then made in regions that
+        # cannot see each other's writes, which tests how conflicts are resolved.
         for seconds in (rng.uniform(0.5, 6.0), FAULTY_SECONDS):
             await asyncio.sleep(rng.uniform(6.0, 10.0))
             with regions.cut(*rng.sample(list(regions.worlds), 2)):
