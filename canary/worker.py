@@ -2,10 +2,14 @@
 
 A canary host is one independent sender of probes. It probes DynamoDB tables and runs generic checks (HTTP, TCP and so
 on). A *cell* is one recurring probe: a combination of endpoint, operation and connection type. A *tick* is one planned
-run of a cell.
+run of a cell. A tick that gives no usable result is recorded as *unobserved*, which is neither good nor bad.
 
 After a failure, three schedulers add probes. The *quarantine* repeats a table probe that failed on this host. The
 *close watch* repeats a table probe that failed in any zone. *Retries* are the extra requests of a check.
+
+A collector can also ask this host to repeat a probe that failed in another zone. Such a probe is a *confirmation*: it
+is evidence for alarms, but does not count towards availability. Close-watch probes and retries are sent as
+confirmations too.
 """
 
 import asyncio
@@ -177,10 +181,10 @@ class Worker:
             self._retry_wakeup.set()
 
     def _on_confirmation_request(self, spawn: Spawn, request: ConfirmationRequest) -> None:
-        """Handle a collector's report of a failure.
+        """Handle a collector's report that a probe has failed.
 
-        If another zone saw it, probe the same cell at once, within a check's own rate limit. If it concerns a table,
-        also watch the cell closely for a while.
+        If the probe failed in another zone, repeat it from this host at once; a check is repeated only if its own rate
+        limit allows. If the probe was of a table, also add its cell to the close watch, whichever zone it failed in.
         """
         now, confirmer = monotonic(), self._components.confirmer
         prober = self._prober_by_endpoint.get(request.endpoint)

@@ -28,44 +28,61 @@ class Frozen(BaseModel):
 class EndpointConfig(Frozen):
     """A public DynamoDB endpoint that customers use and canaries probe."""
 
-    name: str = Field(description="short name: standard, fips, dualstack, account")
-    host: HostName = Field(description="DNS name, also sent as SNI and Host")
-    port: int = Field(443, ge=0, le=65535, description="TCP port; 0: look up the SRV record _https._tcp.HOST")
+    name: str = Field(description="A short name for the endpoint, such as standard, fips, dualstack or account.")
+    host: HostName = Field(
+        description="The endpoint's DNS name, which is also sent as the TLS server name (SNI) and the Host header."
+    )
+    port: int = Field(
+        443,
+        ge=0,
+        le=65535,
+        description="The TCP port. With 0, the port is looked up in the SRV record _https._tcp.HOST.",
+    )
     tls: bool = True
     service: str | None = Field(
         None,
         min_length=1,
         max_length=64,
         pattern="^[^/]+$",
-        description="service it belongs to; counted as SERVICE/TABLE",
+        description="The service that this endpoint belongs to. Results are then counted under the name SERVICE/TABLE.",
     )
-    table: str | None = Field(None, min_length=1, description="table to probe; none: canary.table")
-    access_key_id: str | None = Field(None, description="access key id; none: canary.access_key_id")
+    table: str | None = Field(None, min_length=1, description="The table to probe. Defaults to canary.table.")
+    access_key_id: str | None = Field(
+        None, description="The id of the access key that signs requests. Defaults to canary.access_key_id."
+    )
     secret_access_key_file: Path | None = Field(
-        None, description="file with the secret key; none: canary.secret_access_key_file"
+        None, description="The file with the secret access key. Defaults to canary.secret_access_key_file."
     )
     profile: str | None = Field(
         None,
-        description="AWS profile for finding the key as SDKs do; AWS endpoints without secret_access_key_file use that lookup even without a profile",
+        description="The AWS profile in which to look up the access key, as the AWS SDKs do. For an AWS endpoint "
+        "without secret_access_key_file, the SDKs' lookup is used even if no profile is set.",
     )
     signing_region: str | None = Field(
-        None, description="region to sign for; none: canary.signing_region, or the region in an AWS host name"
+        None,
+        description="The region that requests are signed for. Defaults to canary.signing_region, or to the region "
+        "in an AWS host name.",
     )
     addresses: tuple[Address, ...] = Field(
-        (), description="IP addresses to probe in rotation; none: resolve the host name"
+        (), description="The IP addresses to probe in rotation. If empty, the host name is resolved."
     )
     operations: tuple[OperationName, ...] | None = Field(
-        None, description="subset of canary.operations to probe; none: all"
+        None,
+        description="The operations to probe on this endpoint, chosen from canary.operations. Defaults to all of them.",
     )
     replicas: tuple[RegionName, ...] = Field(
-        (), description="regions of a global table that run canaries; their replication lag is measured"
+        (),
+        description="For a global table, the regions that run canaries. The replication lag from those regions is "
+        "measured.",
     )
 
 
 class PathHop(Frozen):
     """The router and zone behind one of an endpoint's addresses."""
 
-    address: str = Field(description="IP:port, or IP for all its ports")
+    address: str = Field(
+        description="One of the endpoint's addresses, as IP:port. An IP without a port matches all ports."
+    )
     router: str
     zone: str
 
@@ -74,11 +91,17 @@ class SdkConfig(Frozen):
     """One stream of calls per zone that retries with backoff, as an SDK does by default."""
 
     cadence_seconds: float = Field(
-        5.0, ge=0, description="time between calls, which rotate through endpoints and operations; 0: off"
+        5.0,
+        ge=0,
+        description="The time between calls, which rotate through the endpoints and operations. 0 turns these "
+        "calls off.",
     )
     retry_mode: Literal["standard", "legacy"] = "standard"
     max_attempts: int | None = Field(
-        None, ge=1, le=20, description="attempts per call; none: 4 in standard mode, 10 in legacy mode"
+        None,
+        ge=1,
+        le=20,
+        description="The maximum number of attempts per call. Defaults to 4 in standard mode and 10 in legacy mode.",
     )
 
 
@@ -89,41 +112,66 @@ class CanaryConfig(Frozen):
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     hosts_per_zone: int = Field(2, ge=1)
     endpoints: tuple[EndpointConfig, ...] = ()
-    resolver: NameServer | None = Field(None, description="IP or IP:port of the DNS server; none: the system resolver")
+    resolver: NameServer | None = Field(
+        None, description="The DNS server that canaries use, as IP or IP:port. Defaults to the system's resolver."
+    )
     domain_resolvers: dict[HostName, NameServer] = Field(
         {},
-        description="domain → IP or IP:port of the DNS server to use for that domain and its subdomains",
+        description="Maps a domain to the DNS server (IP or IP:port) to use for that domain and its subdomains.",
     )
-    ca_file: Path | None = Field(None, description="CA file that verifies the endpoints; none: the system's CAs")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the endpoints' certificates. Defaults to the system's CAs."
+    )
     table: str = "canary"
-    partitions: int = Field(9, ge=1, description="how many partitions to look for when choosing keys")
+    partitions: int = Field(
+        9, ge=1, description="The number of table partitions that canaries look for when they choose the keys to probe."
+    )
     path_hops: tuple[PathHop, ...] = ()
     operations: tuple[OperationName, ...] = ("write", "strong_read", "eventual_read", "query", "batch", "control")
     connections: tuple[Literal["fresh", "pooled"], ...] = ("fresh", "pooled")
     cadence_seconds: float = Field(
-        2.0, gt=0, description="time between a host's probes of each cell (endpoint × operation × connection)"
+        2.0,
+        gt=0,
+        description="How often each canary host probes each combination of endpoint, operation and connection "
+        "type, as the time between two probes.",
     )
     operation_cadence_seconds: dict[OperationName, Seconds] = Field(
         {"query": 20.0, "transaction": 20.0, "batch": 20.0, "control": 30.0},
-        description="operation → time between its probes, overriding cadence_seconds",
+        description="Maps an operation to the time between its probes. For the operations listed, this overrides "
+        "cadence_seconds.",
     )
     fresh_cadence_seconds: Seconds | None = Field(
         None,
         le=30,  # the alarm engine reports a frequent operation's cell as missing after a minute without a response
-        description="minimum time between a cell's probes on fresh connections; fivenines up sets 6 for its store",
+        description="The minimum time between two probes of the same endpoint and operation on fresh (newly "
+        "opened) connections. `fivenines up` sets 6 for the bundled demo database.",
     )
-    deadline_seconds: float = Field(2.0, gt=0, description="an attempt without a response by then is a timeout")
+    deadline_seconds: float = Field(
+        2.0, gt=0, description="How long an attempt waits for a response before it counts as a timeout."
+    )
     eventual_age_seconds: float = Field(
-        60.0, gt=0, description="an eventually consistent read that is further behind is a stale_read"
+        60.0,
+        gt=0,
+        description="How out of date an eventually consistent read may be. A read that returns older data fails "
+        "with the reason stale_read.",
     )
     freshness_seconds: float = Field(
-        60.0, gt=0, description="open a ticket when another region's heartbeat in a global table is this overdue"
+        60.0,
+        gt=0,
+        description="Canaries in each region write a heartbeat item to a global table. A ticket is opened when "
+        "another region's heartbeat is overdue by this long.",
     )
     extra_probes_per_second: float = Field(
-        1.0, ge=0, description="each host's budget for repeating probes that have just failed; 0: off"
+        1.0,
+        ge=0,
+        description="How many extra probes per second each canary host may send to repeat its own probes that "
+        "have just failed. 0 turns these probes off.",
     )
     confirm_probes_per_minute: int = Field(
-        60, ge=0, description="each host's budget for immediately confirming failures seen in other zones; 0: off"
+        60,
+        ge=0,
+        description="How many probes per minute each canary host may send to confirm, at once, failures that "
+        "canaries in other zones have seen. 0 turns these probes off.",
     )
     inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
     """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
@@ -131,11 +179,12 @@ class CanaryConfig(Frozen):
         4.0,
         ge=0,
         le=9,
-        description="each host's budget for frequently rechecking targets that recently failed in any zone; 0: off",
+        description="How many probes per second each canary host may send to keep rechecking targets that "
+        "recently failed in any zone. 0 turns these probes off.",
     )
     sdk: SdkConfig = SdkConfig()
     checks: tuple[AnyCheck, ...] = Field(
-        (), description="HTTP, TCP, TLS, DNS and Python checks: docs/reference/canary.md"
+        (), description="The HTTP, TCP, TLS, DNS and Python checks to run. See docs/reference/canary.md."
     )
     access_key_id: str = "fivenines"
     secret_access_key_file: Path | None = None
@@ -145,20 +194,25 @@ class CanaryConfig(Frozen):
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
     jetstream: JetStreamConfig | None = Field(
         None,
-        description="send results to a NATS stream instead of directly to collectors: docs/reference/collectors.md",
+        description="If set, canaries send their results to a NATS stream instead of directly to the collectors. "
+        "See docs/reference/collectors.md.",
     )
     spool: SpoolConfig = SpoolConfig()
     admin_host: str = "127.0.0.1"
     admin_ports: dict[str, int] = Field(
         {"az1": 8091, "az2": 8092, "az3": 8093},
-        description="zone → port of /ready, /metrics, /echo and /faults; an unlisted zone gets the next unassigned port from 8091",
+        description="Maps a zone to the port on which its canary serves /ready, /metrics, /echo and /faults. A "
+        "zone that is not listed gets the next unassigned port from 8091.",
     )
     peers: dict[str, HostAndPort] = Field(
         {},
-        description="zone → HOST or HOST:PORT where the other zones reach its canary; an unlisted zone uses admin_host",
+        description="Maps a zone to the address (HOST or HOST:PORT) at which other zones reach that zone's "
+        "canary. A zone that is not listed is reached at admin_host.",
     )
     admin_token_file: Path | None = None
-    read_token_file: Path | None = Field(None, description="token for /metrics; none: everyone may read")
+    read_token_file: Path | None = Field(
+        None, description="The file with the token needed to read /metrics. If unset, everyone may read."
+    )
 
     def cadence_of(self, operation: str) -> float:
         """Return the seconds between probes of this operation."""

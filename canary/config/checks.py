@@ -66,17 +66,26 @@ class Check(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(
-        min_length=1, max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$", description="unique name of the check"
+        min_length=1,
+        max_length=64,
+        pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$",
+        description="The name of the check, which must be unique.",
     )
-    service: str | None = Field(None, max_length=64, description="service it belongs to; none: the check's name")
-    cadence_seconds: float | None = Field(None, gt=0, description="time between probes; none: canary.cadence_seconds")
+    service: str | None = Field(
+        None, max_length=64, description="The service that this check belongs to. Defaults to the check's name."
+    )
+    cadence_seconds: float | None = Field(
+        None, gt=0, description="The time between probes. Defaults to canary.cadence_seconds."
+    )
     deadline_seconds: float | None = Field(
-        None, gt=0, description="timeout of an attempt; none: canary.deadline_seconds"
+        None, gt=0, description="The timeout of one attempt. Defaults to canary.deadline_seconds."
     )
     retries: int | None = Field(
         None,
         ge=0,
-        description="most extra requests for each planned probe; none: 2 if the check may write, else only the rate limit",
+        description="The maximum number of extra requests, such as retries after a failure, for each planned "
+        "probe. If unset, a check that may write gets 2, and other checks are bounded only by the "
+        "rate limit on extra requests.",
     )
 
     @property
@@ -104,7 +113,7 @@ class AddressedCheck(Check):
     """A check of a target that may have several addresses."""
 
     addresses: tuple[Address, ...] = Field(
-        (), description="IP addresses to probe in rotation; none: resolve the host name"
+        (), description="The IP addresses to probe in rotation. If empty, the host name is resolved."
     )
 
     @property
@@ -145,26 +154,46 @@ class HttpCheck(AddressedCheck):
     """A check that sends one HTTP request. Redirects are not followed."""
 
     kind: Literal["http"]
-    url: Line = Field(description="http:// or https://, with path and query")
+    url: Line = Field(description="The http:// or https:// URL to request, including its path and query.")
     method: Literal["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] = "GET"
     headers: dict[Line, Line] = Field({}, max_length=50)
-    header_files: dict[Line, Path] = Field({}, max_length=50, description="header → file with its secret value")
-    token_file: Path | None = Field(None, description="file with a bearer token")
-    username: Line | None = Field(None, description="for basic authentication, with password_file")
+    header_files: dict[Line, Path] = Field(
+        {}, max_length=50, description="Maps a request header to the file that holds its secret value."
+    )
+    token_file: Path | None = Field(None, description="The file with a bearer token to send with the request.")
+    username: Line | None = Field(
+        None, description="The user name for HTTP basic authentication. Requires password_file."
+    )
     password_file: Path | None = None
     body: str | None = Field(None, max_length=65536)
-    pooled: bool = Field(False, description="reuse the connection between probes")
-    ca_file: Path | None = Field(None, description="CA file that verifies the server; none: the system's CAs")
-    expect_status: tuple[int, ...] = Field((200,), min_length=1, description="accepted status codes")
-    expect_headers: dict[Line, Pattern] = Field({}, description="header → regular expression that its value must match")
-    expect_json: dict[JsonPath, JsonValue] = Field(
-        {}, description="dotted path → value, e.g. {'db.nodes[0].state': ok}"
+    pooled: bool = Field(False, description="If true, the connection is reused between probes.")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the server's certificate. Defaults to the system's CAs."
     )
-    expect_body: tuple[str, ...] = Field((), description="strings that the body must contain")
-    expect_body_pattern: Pattern | None = Field(None, description="regular expression that the body must match")
-    version_header: HeaderName | None = Field(None, description="the response header that names the version")
+    expect_status: tuple[int, ...] = Field(
+        (200,), min_length=1, description="The HTTP status codes that count as success."
+    )
+    expect_headers: dict[Line, Pattern] = Field(
+        {}, description="Maps a response header to a regular expression that its value must match."
+    )
+    expect_json: dict[JsonPath, JsonValue] = Field(
+        {},
+        description="Maps a dotted path in the JSON response to the value expected there, for example "
+        "{'db.nodes[0].state': ok}.",
+    )
+    expect_body: tuple[str, ...] = Field((), description="Strings that the response body must contain.")
+    expect_body_pattern: Pattern | None = Field(
+        None, description="A regular expression that the response body must match."
+    )
+    version_header: HeaderName | None = Field(
+        None, description="The response header that holds the service's software version."
+    )
     max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
-    excerpt: bool = Field(True, description="quote the start of a text or JSON response that has an unexpected status")
+    excerpt: bool = Field(
+        True,
+        description="If true, the failure details quote the start of a text or JSON response that has an "
+        "unexpected status.",
+    )
 
     @property
     def may_write(self) -> bool:
@@ -216,9 +245,11 @@ class TcpCheck(AddressedCheck):
     kind: Literal["tcp"]
     host: HostName
     port: int = Field(ge=1, le=65535)
-    send: str | None = Field(None, max_length=4096, description="text to send after connecting")
+    send: str | None = Field(None, max_length=4096, description="The text to send after connecting.")
     expect: Pattern | None = Field(
-        None, description="regular expression that the reply must match; none: connecting is enough"
+        None,
+        description="A regular expression that the reply must match. If unset, the check succeeds as soon as it "
+        "connects.",
     )
 
     @property
@@ -238,12 +269,17 @@ class TlsCheck(AddressedCheck):
     kind: Literal["tls"]
     host: HostName
     port: int = Field(443, ge=1, le=65535)
-    server_name: HostName | None = Field(None, description="SNI and verified name; none: host")
-    ca_file: Path | None = Field(None, description="CA file that verifies the server; none: the system's CAs")
+    server_name: HostName | None = Field(
+        None, description="The name that is sent as SNI and that the certificate must be valid for. Defaults to host."
+    )
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the server's certificate. Defaults to the system's CAs."
+    )
     min_days: float | None = Field(
         None,
         ge=0,
-        description="open a ticket when the certificate has fewer days left; none: 14, or a sixth of its validity if less",
+        description="A ticket is opened when the certificate expires in fewer than this many days. Defaults to "
+        "14, or to a sixth of the certificate's validity period if that is less.",
     )
 
     @property
@@ -261,19 +297,20 @@ class DnsCheck(Check):
     """A check that sends one query to one name server, over UDP, or TCP if the response is truncated."""
 
     kind: Literal["dns"]
-    query: HostName = Field(description="name to look up")
+    query: HostName = Field(description="The DNS name to look up.")
     type: Literal["A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT", "CAA", "HTTPS", "SVCB"] = "A"
     server: NameServer | None = Field(
         None,
-        description="name server as IP or IP:port; none: the canaries' resolver for this name, else the system's first",
+        description="The name server to query, as IP or IP:port. Defaults to the resolver that the canaries are "
+        "configured to use for this name, or else to the system's first name server.",
     )
     expect_rcode: Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED"] = "NOERROR"
     expect_answers: tuple[str, ...] = Field(
-        (), description="records, as in a zone file, that must be among the answers"
+        (), description="Records that must be among the answers, written as in a zone file."
     )
-    only: bool = Field(False, description="allow no answers other than expect_answers")
+    only: bool = Field(False, description="If true, any answer that is not in expect_answers fails the check.")
     min_answers: int | None = Field(
-        None, ge=0, description="minimum number of answers; none: 1, or 0 if expect_rcode is not NOERROR"
+        None, ge=0, description="The minimum number of answers. Defaults to 1, or to 0 if expect_rcode is not NOERROR."
     )
 
     @property
@@ -286,8 +323,10 @@ class PythonCheck(Check):
     """A check that calls an async function, registered by a package in the entry point group ``fivenines.probes``."""
 
     kind: Literal["python"]
-    probe: str = Field(min_length=1, max_length=100, description="name of the entry point")
-    options: dict[str, JsonValue] = Field({}, description="options passed to the function")
+    probe: str = Field(
+        min_length=1, max_length=100, description="The name of the entry point under which the function is registered."
+    )
+    options: dict[str, JsonValue] = Field({}, description="The options to pass to the function.")
 
     @property
     def may_write(self) -> bool:

@@ -14,18 +14,28 @@ class SpoolConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     dir: Path | None = Field(
-        Path(".fivenines/canary"), description="spool folder, with one subfolder per host; null: in memory only"
+        Path(".fivenines/canary"),
+        description="The folder in which unacknowledged results wait, with one subfolder per canary host. With "
+        "null, they are kept in memory only.",
     )
     max_bytes: int = Field(
         64 * 1024 * 1024,
         ge=65536,
-        description="disk limit per host; the oldest results are dropped first and counted as unobserved",
+        description="The disk space that each canary host's spool may use. When the spool is full, the oldest "
+        "results are dropped, and their probes count as unobserved (neither good nor bad).",
     )
-    fsync: bool = Field(False, description="survive a power failure as well as a kill, at one fsync per batch")
+    fsync: bool = Field(
+        False,
+        description="If true, spooled results survive a power failure, and not only a killed process. This costs "
+        "one fsync per batch of results.",
+    )
     doubt_seconds: float = Field(
         900.0,
         gt=0,
-        description="time after which a batch that its collector never acknowledged is reported to another as unobserved",
+        description="How long a canary waits for a collector to acknowledge a batch of results that the collector "
+        "may already have stored. After that, if a second collector is available, the canary reports "
+        "the batch's probes there as unobserved (neither good nor bad), because resending the results "
+        "could count them twice.",
     )
 
 
@@ -34,11 +44,13 @@ class CollectorTlsConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    ca_file: Path | None = Field(None, description="CA file that verifies the collectors; none: the system's CAs")
-    certificate_file: Path | None = Field(
-        None, description="the canary's client certificate, if collectors require one"
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the collectors' certificates. Defaults to the system's CAs."
     )
-    key_file: Path | None = Field(None, description="the certificate's key")
+    certificate_file: Path | None = Field(
+        None, description="The canary's client certificate, if the collectors require one."
+    )
+    key_file: Path | None = Field(None, description="The private key of the client certificate.")
 
     @model_validator(mode="after")
     def _check_key_pair(self) -> Self:
@@ -52,5 +64,9 @@ class JetStreamConfig(NatsAccess):
 
     stream: str = Field("FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$")
     shards: int = Field(
-        1, ge=1, le=1024, description="number of subjects (fivenines.batches.0 …); must be the same everywhere"
+        1,
+        ge=1,
+        le=1024,
+        description="The number of NATS subjects (fivenines.batches.0 and so on) that results are spread over. "
+        "All canaries and collectors must use the same number.",
     )

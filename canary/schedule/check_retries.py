@@ -1,8 +1,11 @@
 """Schedule the extra requests of all checks on one canary host (pure).
 
-Each check has its own :class:`~canary.schedule.retry_policy.RetryPolicy`. This module finds the next one that is due,
-and passes a first failure on to related checks: those at the same address and port, and those of needed services.
-Times are monotonic seconds.
+Extra requests are those beyond a check's planned probes, such as retries after a failure. Each is returned as a
+``Confirmation``, a probe that is evidence for alarms but does not count towards availability.
+
+Each check has its own :class:`~canary.schedule.retry_policy.RetryPolicy`, and this module finds the policy that is due
+next. When a check starts to fail, related checks are probed too: those at the same address and port, and those of the
+services that the failing service depends on. Times are monotonic seconds.
 """
 
 import heapq
@@ -21,7 +24,7 @@ from fivenines_core.wire.observation import OperationClass
 
 FIRST_PROBES_PER_SECOND = 50.0
 SOON_SECONDS = 2.0
-"""A new check needs no extra probe if its first planned one is at most this much later."""
+"""A new check gets no extra first probe if its first planned probe is due at most this long after the extra one."""
 NEIGHBOR_GAP_SECONDS = 1.0
 """The checks at one address are notified at most this often, since thousands of them may fail together."""
 DEFAULT_OBJECTIVE = 0.9999
@@ -135,7 +138,7 @@ class CheckRetries:
         self._policies[name].pause(until)
 
     def request_confirmation(self, name: str, address: str | None, at: float) -> None:
-        """Probe a check that has failed for another location, if its limits allow that."""
+        """Request an extra probe of a check that failed at another canary location, if the check's limits allow."""
         self._request(name, Trigger.OTHER_LOCATION, address, at)
 
     def request_first_probes(self, names: Iterable[str], at: float) -> None:

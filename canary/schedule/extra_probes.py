@@ -30,7 +30,7 @@ MAX_QUARANTINED = 256
 
 MINUTE_SECONDS = 60.0
 DUPLICATE_SECONDS = 5.0
-"""A second request for a cell within this time is another collector reporting the same failure."""
+"""Two requests to confirm a cell within this time are taken to be the same failure, reported by two collectors."""
 
 WATCH_SECONDS = 75.0
 """The watch's duration after the last failure: longer than the minute within which recovery must be reported."""
@@ -145,7 +145,9 @@ class Confirmation(msgspec.Struct, frozen=True):
 class Confirmer:
     """Selects the confirmation requests that one host acts on, at most ``per_minute`` a minute for tables.
 
-    Checks do not share that budget, or many failing ones would use it up for the next. Each has its own rate limit.
+    A confirmation request is a collector's request to repeat a probe that has failed in another zone. Checks do not
+    share the budget for tables, because many failing checks would leave nothing for the next failure. Each check has
+    its own rate limit instead.
     """
 
     def __init__(self, zone: str, cells: Iterable[Cell], per_minute: int) -> None:
@@ -214,7 +216,7 @@ class CloseWatch:
         return len(self._watched)
 
     def failed(self, cell: Cell, address: str | None, at: float) -> None:
-        """Start or extend the watch on a cell that failed at monotonic time ``at``, for this host or another zone."""
+        """Start or extend the watch on a cell that failed on this host or in another zone, at monotonic time ``at``."""
         known = self._watched.get(cell)
         if known is not None:
             known.address, known.until = address or known.address, at + WATCH_SECONDS

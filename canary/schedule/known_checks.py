@@ -16,7 +16,7 @@ from canary.config.checks import AnyCheck
 logger = logging.getLogger("canary")
 
 RELOAD_SECONDS = 10.0
-"""A host that starts again within this time has missed too little to probe everything."""
+"""If a host restarts within this time, it does not probe its unchanged, healthy checks again at the start."""
 
 
 class _Record(msgspec.Struct, frozen=True):

@@ -40,7 +40,7 @@ MIN_PER_MINUTE = 10
 MAX_PER_SECOND = 4
 
 NO_RESERVE, PAGE_RESERVE, BACKOFF_RESERVE, RELATED_RESERVE = 0, 3, 5, 6
-"""The requests per minute to leave unspent: three confirm a failure and page, and two more confirm the recovery."""
+"""The requests per minute to leave unspent: three to confirm a failure and page, and two to confirm the recovery."""
 RELATED_GAP_SECONDS = 10.0
 REQUEST_EXPIRY_SECONDS = 10.0
 MAX_RESOLVED_ADDRESSES = 16

@@ -92,7 +92,10 @@ class Schedule:
         return Step(tuple(ticks), tuple(missed))
 
     def _count_missed(self, lateness: float) -> int:
-        """Return how many ticks in a row are missed if the first is ``lateness`` seconds late, up to a minute's."""
+        """Return how many ticks in a row are missed if the first is ``lateness`` seconds late.
+
+        One call counts at most a minute's worth of ticks.
+        """
         if lateness < self._max_lateness:
             return 0
         chunk = max(1, int(MISSED_CHUNK_SECONDS / self._cadence))

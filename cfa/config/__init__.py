@@ -31,15 +31,25 @@ BUILTIN_BURN_RATES = Path(__file__).with_name("burn_rates.yaml")
 class Objectives(Frozen):
     """Availability objectives as ratios. A table may have its own, and also a latency objective."""
 
-    default: float = Field(0.9999, gt=0, lt=1, description="99.99 % for regional tables, 0.99999 for global ones")
+    default: float = Field(
+        0.9999,
+        gt=0,
+        lt=1,
+        description="The availability objective of every table or service without its own. Use 0.9999 (99.99 %) "
+        "for regional tables and 0.99999 for global ones.",
+    )
     tables: dict[str, Annotated[float, Field(gt=0, le=1)]] = Field(
-        {}, description="availability objectives of individual tables"
+        {}, description="Maps a table to its own availability objective."
     )
     slow: dict[str, SlowObjective] = Field(
-        {}, description="latency objectives by table or service; each has its own error budget"
+        {},
+        description="Maps a table or service to its latency objective. Each latency objective has its own error "
+        "budget.",
     )
     openslo: tuple[Path, ...] = Field(
-        (), description="OpenSLO v1 files with further objectives; the settings here take precedence"
+        (),
+        description="OpenSLO v1 files to read further objectives from. Objectives set in this section take "
+        "precedence over those in the files.",
     )
 
     @model_validator(mode="before")
@@ -67,22 +77,30 @@ class DurabilityConfig(Frozen):
     """Alert thresholds for a stalled log archive, which puts stored data at risk before any customer notices."""
 
     unarchived_seconds: float = Field(
-        60.0, gt=0, description="open a ticket when a log entry has waited this long for the archive; 600 in production"
+        60.0,
+        gt=0,
+        description="A ticket is opened when an entry of a storage node's write-ahead log has waited this long to "
+        "be archived. Use 600 in production.",
     )
     wal_budget_ratio: float = Field(
         0.5,
         gt=0,
         le=1,
-        description="page when this fraction of a node's log budget is used; at 0.95 the node rejects writes",
+        description="A page is sent when a storage node has used this fraction of the space allowed for its "
+        "write-ahead log. At 0.95 the node rejects writes.",
     )
 
 
 class CollectorTlsConfig(Frozen):
     """TLS settings for collectors at https addresses: how they are verified, and the engine's client certificate."""
 
-    ca_file: Path | None = Field(None, description="CA certificate for the collectors; default: the system's")
-    certificate_file: Path | None = Field(None, description="client certificate, if the collectors require one")
-    key_file: Path | None = Field(None, description="private key of the client certificate")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the collectors' certificates. Defaults to the system's CAs."
+    )
+    certificate_file: Path | None = Field(
+        None, description="The alarm engine's client certificate, if the collectors require one."
+    )
+    key_file: Path | None = Field(None, description="The private key of the client certificate.")
 
     @model_validator(mode="after")
     def _check_key_pair(self) -> Self:
@@ -98,7 +116,10 @@ class CfaConfig(Frozen):
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
     endpoint_via: dict[str, str] = Field(
-        {}, description="canary endpoint → the endpoint whose host it probes; its attempts count for both"
+        {},
+        description="For a canary endpoint that probes the host of a different endpoint, maps the first "
+        "endpoint's name to the second's. Attempts on the first endpoint then count towards both "
+        "endpoints.",
     )
     host: str = "127.0.0.1"
     port: int = Field(8082, ge=1, le=65535)
@@ -106,79 +127,117 @@ class CfaConfig(Frozen):
     collector_token_file: Path | None = None
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
     more_ledgers: tuple[str, ...] = Field(
-        (), description="URLs of further collectors whose ledgers are added up in reports; they use the same token"
+        (),
+        description="The URLs of further collectors whose stored counts (ledgers) are added up in reports. All "
+        "collectors are read with the token in collector_token_file.",
     )
     feeds: tuple[str, ...] = Field(
-        (), description="URLs of the collectors whose feeds are evaluated; default: collector and more_ledgers"
+        (),
+        description="The URLs of the collectors whose live results (feeds) the alarm engine evaluates. Defaults "
+        "to collector and more_ledgers.",
     )
     data_dir: Path = Path(".fivenines/cfa")
     objectives: Objectives = Objectives()
-    alerts: Alerts = Field(Alerts(), description="when services page; defaults and services fill this in")
+    alerts: Alerts = Field(
+        Alerts(),
+        description="The settings that decide when each service pages. They are filled in from the top-level "
+        "`defaults` and `services` sections.",
+    )
     sla: Literal["dynamodb"] | None = Field(
         None,
-        description="an SLA whose terms and service credits the report also applies; default: measured availability only",
+        description="A service level agreement whose terms and service credits the report also applies. By "
+        "default, the report shows measured availability only.",
     )
     false_pages_per_year: float = Field(
-        1.0, gt=0, description="tolerated false pages for everything monitored; sets the evidence threshold"
+        1.0,
+        gt=0,
+        description="The number of false pages per year that you tolerate, in total for everything monitored. A "
+        "lower number means that more evidence is needed before a page.",
     )
     counters_feed: str | None = Field(
         None,
-        description="URL of the collector whose per-table counters are evaluated; default: off (docs/dynamodb/tables.md)",
+        description="The URL of the collector whose per-table request counters the alarm engine evaluates (see "
+        "docs/dynamodb/tables.md). By default, these counters are not evaluated.",
     )
     table_groups: str | None = Field(
         None,
-        description="regular expression searched in a table's name; its first group names the table's group",
+        description="A regular expression that sorts tables into groups, whose counts are also added up. It is "
+        "searched for in each table's name, and the first capture group is the name of the table's "
+        "group.",
     )
     shared_bursts: bool = Field(
         False,
-        description="set if the healthy store has bursts of failures that all hosts see, so that hosts are not independent",
+        description="Set this if the monitored database, even when healthy, has short bursts of failures that all "
+        "canary hosts see at once. Failures on different hosts are then not treated as independent "
+        "evidence.",
     )
     burn_rate_rules: str = Field(
         "none",
-        description="additional multi-window burn-rate rules: none, builtin, or a file like cfa/config/burn_rates.yaml",
+        description="Multi-window burn-rate rules that alert in addition to the default detector. Write none, "
+        "builtin, or the path of a file like cfa/config/burn_rates.yaml.",
     )
     durability: DurabilityConfig = DurabilityConfig()
     destinations: tuple[Destination, ...] = ()
     dedup_prefix: str = Field(
         "",
         pattern="^[!-~]{0,64}$",
-        description="prefix for PagerDuty's dedup_key and a webhook's Idempotency-Key, if regions share a receiver",
+        description="A prefix for PagerDuty's dedup_key and a webhook's Idempotency-Key. Give each region its own "
+        "prefix if several regions notify the same receiver.",
     )
     routes: tuple[Route, ...] = Field(
-        (), description="routing rules; default: every destination gets the severities that it accepts"
+        (),
+        description="The rules that decide which incidents go to which destinations. By default, every "
+        "destination gets all incidents of the severities that it accepts.",
     )
     escalations: tuple[Escalation, ...] = Field(
-        (), description="destinations to notify when nobody acknowledges a page"
+        (), description="Further destinations to notify when nobody acknowledges a page."
     )
-    fire_drill: FireDrill | None = Field(None, description="scheduled test pages; default: only on request")
-    report: ReportConfig | None = Field(None, description="the weekly report; the top-level report fills this in")
+    fire_drill: FireDrill | None = Field(
+        None, description="The schedule of test pages. By default, test pages are sent only on request."
+    )
+    report: ReportConfig | None = Field(
+        None, description="The settings of the weekly report. They are filled in from the top-level `report` section."
+    )
     heartbeat: Heartbeat | None = None
-    pair: Pair | None = Field(None, description="the other alarm engine of an active/standby pair; default: no pair")
+    pair: Pair | None = Field(
+        None,
+        description="The settings for running two alarm engines as an active/standby pair. By default, the engine "
+        "runs alone.",
+    )
     mitigation: MitigationConfig = MitigationConfig()
     read_token_file: Path | None = Field(
-        None, description="file with the token for reading; default: everyone may read"
+        None, description="The file with the token needed to read from the alarm engine. If unset, everyone may read."
     )
     operator_token_file: Path | None = Field(
         None,
-        description="file with the token to acknowledge, resolve and silence; default: only programs on this machine may",
+        description="The file with the token needed to acknowledge, resolve and silence incidents. If unset, only "
+        "programs on this machine may do so.",
     )
-    console_url: str = Field("http://127.0.0.1:8080", description="base URL of the links in pages")
+    console_url: str = Field(
+        "http://127.0.0.1:8080", description="The base URL of the console, used for the links in pages."
+    )
     matrix_cells: int = Field(
         0,
         ge=0,
-        description="number of (zone, endpoint, operation, connection) cells that must respond before /ready; 0: any",
+        description="How many combinations of zone, endpoint, operation and connection type must have responded "
+        "to probes before /ready reports ready. With 0, any response is enough.",
     )
     services: dict[str, float] = Field(
-        {}, description="service → its probe interval in seconds; fivenines fills this in from services"
+        {},
+        description="Maps each service to its probe interval in seconds. It is filled in from the top-level "
+        "`services` section.",
     )
     inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
     """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
     removed: dict[str, float] = Field(
-        {}, description="service=NAME or endpoint=NAME → when it left the configuration; fivenines fills this in"
+        {},
+        description="Maps service=NAME or endpoint=NAME to the time at which that service or endpoint was removed "
+        "from the configuration. fivenines fills this in automatically.",
     )
     seldom_asked_seconds: dict[str, float] = Field(
         {},
-        description="rarely probed operation → its interval; its cells do not count as missing between probes",
+        description="Maps a rarely probed operation to the time between its probes. The operation's results are "
+        "not reported as missing during that time.",
     )
 
     @field_validator("inventory", mode="before")

@@ -81,14 +81,16 @@ class SmtpConfig(Frozen):
         None,
         ge=1,
         le=65535,
-        description="default: 587 with starttls, 465 with tls, 25 with plain",
+        description="The mail server's port. Defaults to 587 with starttls, 465 with tls and 25 with plain.",
         validate_default=True,
     )
     security: Literal["starttls", "tls", "plain"] = "starttls"
-    ca_file: Path | None = Field(None, description="CA certificate for the server; default: the system's")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the mail server's certificate. Defaults to the system's CAs."
+    )
     username: str | None = None
     password_file: Path | None = None
-    sender: str = Field(description="the From address")
+    sender: str = Field(description="The From address of the mails.")
     recipients: tuple[str, ...] = Field(min_length=1, max_length=50)
 
     @field_validator("recipients")
@@ -113,13 +115,17 @@ class SmtpConfig(Frozen):
 class Access(Frozen):
     """Credentials and TLS settings for an HTTP receiver."""
 
-    token_file: Path | None = Field(None, description="file with a bearer token")
-    username: str | None = Field(None, description="user name for HTTP basic authentication")
+    token_file: Path | None = Field(None, description="The file with a bearer token to send to the receiver.")
+    username: str | None = Field(None, description="The user name for HTTP basic authentication.")
     password_file: Path | None = None
-    ca_file: Path | None = Field(None, description="CA certificate for the receiver; default: the system's")
-    certificate_file: Path | None = Field(None, description="client certificate, if the receiver requires one")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the receiver's certificate. Defaults to the system's CAs."
+    )
+    certificate_file: Path | None = Field(None, description="The client certificate, if the receiver requires one.")
     key_file: Path | None = None
-    tenant: str = Field("", pattern=r"^[!-~]*$", description="Mimir or Cortex tenant; sent as X-Scope-OrgID")
+    tenant: str = Field(
+        "", pattern=r"^[!-~]*$", description="The Mimir or Cortex tenant, which is sent in the X-Scope-OrgID header."
+    )
 
     @model_validator(mode="after")
     def _check_credentials(self) -> Self:
@@ -141,34 +147,52 @@ class Destination(Access):
 
     kind: DestinationKind
     name: str = Field(
-        "", pattern=r"^[A-Za-z0-9_.-]{0,64}$", description="name used in routes and metrics; default: the kind"
+        "",
+        pattern=r"^[A-Za-z0-9_.-]{0,64}$",
+        description="The name by which routes and metrics refer to this destination. Defaults to the "
+        "destination's kind.",
     )
     url: str = ""
-    url_file: Path | None = Field(None, description="file with the URL, if the URL is a secret (Slack, Apprise)")
-    secret_file: Path | None = Field(None, description="file with the secret that signs a webhook")
-    routing_key_file: Path | None = Field(None, description="file with PagerDuty's integration key")
+    url_file: Path | None = Field(
+        None, description="The file with the URL, for a URL that is a secret, as those of Slack and Apprise are."
+    )
+    secret_file: Path | None = Field(None, description="The file with the secret used to sign webhook requests.")
+    routing_key_file: Path | None = Field(None, description="The file with PagerDuty's integration key.")
     smtp: SmtpConfig | None = None
     severities: tuple[NotifiedSeverity, ...] = Field(
-        (), description="severities to send; default: pages (for the log: pages and tickets)"
+        (),
+        description="The severities that this destination receives. Defaults to pages only, except for the log, "
+        "which gets pages and tickets.",
     )
-    fallback: str | None = Field(None, description="destination to notify if this one does not accept a page")
+    fallback: str | None = Field(
+        None, description="The name of a second destination to notify if a page cannot be delivered to this one."
+    )
     fallback_after_seconds: float = Field(
-        60.0, gt=0, description="use the fallback after a page has been undelivered this long"
+        60.0, gt=0, description="The fallback destination is notified after a page has been undelivered for this long."
     )
     fallback_after_attempts: int = Field(
-        8, ge=1, description="use the fallback after this many failed attempts, or at once on a permanent rejection"
+        8,
+        ge=1,
+        description="The fallback destination is notified after this many failed delivery attempts. After a "
+        "permanent rejection, it is notified at once.",
     )
     group_seconds: float = Field(
         0.0,
         ge=0,
         le=3600,
-        description="combine the notifications within this time after a page into one message; 0: no grouping",
+        description="Notifications that follow a page within this time are combined into one message. 0 turns "
+        "grouping off.",
     )
     most_per_minute: int | None = Field(
-        None, ge=1, description="maximum messages per minute; the rest wait and are sent together; default: no limit"
+        None,
+        ge=1,
+        description="The maximum number of messages per minute; further notifications wait and are then sent "
+        "together. By default, there is no limit.",
     )
     broken_after_seconds: float = Field(
-        60.0, gt=0, description="open an incident about this destination when a page is undelivered this long"
+        60.0,
+        gt=0,
+        description="When a page has been undelivered for this long, an incident is opened about this destination.",
     )
 
     @field_validator("url")
@@ -205,17 +229,29 @@ class Route(Frozen):
 
     severities: tuple[NotifiedSeverity, ...] = ()
     scope: dict[str, tuple[str, ...]] = Field(
-        {}, description='scope keys and the values to match, e.g. zone: [az1, az2]; ["*"]: any value'
+        {},
+        description="Maps a key of the incident's scope (the place that fails) to the values that match, for "
+        "example zone: [az1, az2]. The value '*' matches any value.",
     )
-    tables: tuple[str, ...] = Field((), description="match if one of these is in the incident's scope or blast radius")
-    categories: tuple[str, ...] = Field((), description="availability, latency, durability, monitoring")
-    to: tuple[str, ...] = Field(min_length=1, description="names of destinations")
+    tables: tuple[str, ...] = Field(
+        (),
+        description="The route matches if one of these tables is in the incident's scope or among the tables that "
+        "the incident affects (its blast radius).",
+    )
+    categories: tuple[str, ...] = Field(
+        (), description="The categories of incident that match: availability, latency, durability or monitoring."
+    )
+    to: tuple[str, ...] = Field(
+        min_length=1, description="The names of the destinations that receive the matching incidents."
+    )
 
 
 class Escalation(Frozen):
     """Further destinations to notify when nobody has acknowledged a page in time."""
 
-    after_seconds: float = Field(gt=0, description="time since the page without an acknowledgement")
+    after_seconds: float = Field(
+        gt=0, description="How long a page may stay unacknowledged before these destinations are notified."
+    )
     to: tuple[str, ...] = Field(min_length=1)
 
 
@@ -223,11 +259,12 @@ class Heartbeat(Access):
     """A heartbeat to an external dead man's switch, sent only while the alarm engine is evaluating results."""
 
     url: str = ""
-    url_file: Path | None = Field(None, description="file with the URL, if the URL is a secret")
+    url_file: Path | None = Field(None, description="The file with the URL, if the URL is a secret.")
     every_seconds: float = Field(60.0, ge=1)
     kind: Literal["ping", "alertmanager"] = Field(
         "ping",
-        description="ping: an empty POST, as healthchecks.io expects; alertmanager: an alert that always fires",
+        description="With ping, the heartbeat is an empty POST, as healthchecks.io expects. With alertmanager, it "
+        "is an alert that always fires.",
     )
 
     @model_validator(mode="after")
@@ -243,14 +280,17 @@ class Pair(Frozen):
     """An active/standby pair of alarm engines: the standby replicates the active one and takes over if it fails."""
 
     name: str = Field(
-        pattern=r"^[A-Za-z0-9_.-]{1,64}$", description="name of this engine; must differ from the other's"
+        pattern=r"^[A-Za-z0-9_.-]{1,64}$",
+        description="The name of this alarm engine, which must differ from that of the other engine.",
     )
-    peer: str = Field(description="URL of the other engine's API, e.g. https://cfa-2.example:8082")
-    token_file: Path = Field(description="file with the secret that both engines share")
+    peer: str = Field(description="The URL of the other engine's API, such as https://cfa-2.example:8082.")
+    token_file: Path = Field(description="The file with the secret that both engines share.")
     lease_seconds: float = Field(
-        6.0, ge=2, le=15, description="the standby takes over after the active engine has been silent this long"
+        6.0, ge=2, le=15, description="The standby takes over after the active engine has been silent for this long."
     )
-    ca_file: Path | None = Field(None, description="CA certificate for the other engine; default: the system's")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the other engine's certificate. Defaults to the system's CAs."
+    )
 
     @field_validator("peer")
     @classmethod

@@ -13,17 +13,29 @@ DAYS: tuple[Day, ...] = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 class FireDrill(Frozen):
     """A scheduled test page that takes the same routes, outbox and destinations as a real one."""
 
-    at: str = Field("10:00", pattern=r"^([01]\d|2[0-3]):[0-5]\d$", description="time of day, UTC")
-    days: tuple[Day, ...] = Field(("tue",), min_length=1, description="mon, tue, wed, thu, fri, sat, sun")
+    at: str = Field(
+        "10:00",
+        pattern=r"^([01]\d|2[0-3]):[0-5]\d$",
+        description="The time of day at which the test page is sent, in UTC.",
+    )
+    days: tuple[Day, ...] = Field(
+        ("tue",),
+        min_length=1,
+        description="The days on which the test page is sent: mon, tue, wed, thu, fri, sat or sun.",
+    )
     scopes: tuple[dict[str, str], ...] = Field(
         (),
-        description="scopes to route the test page by, e.g. {zone: az1}; drills take them in turn; default: the region",
+        description="The scopes, such as {zone: az1}, by which the test page is routed as if they had failed; "
+        "successive drills use them in turn. Defaults to the whole region.",
     )
     objective_seconds: float = Field(
-        30.0, gt=0, description="time within which each destination must have the page, or a ticket is opened"
+        30.0,
+        gt=0,
+        description="The time within which the test page must reach each destination. If the page takes longer, a "
+        "ticket is opened.",
     )
     open_seconds: float = Field(
-        120.0, gt=0, le=3600, description="how long the test stays open unless somebody acknowledges it"
+        120.0, gt=0, le=3600, description="How long the test incident stays open if nobody acknowledges it."
     )
 
     @model_validator(mode="after")

@@ -22,10 +22,14 @@ class Hook(BaseModel):
     on: ScopeKind
     command: tuple[str, ...] = ()
     url: str = ""
-    socket: Path | None = Field(None, description="with url: connect through this Unix socket")
-    token_file: Path | None = Field(None, description="with url: file with a bearer token")
+    socket: Path | None = Field(None, description="A Unix socket through which to connect to url.")
+    token_file: Path | None = Field(None, description="The file with a bearer token to send to url.")
     timeout_seconds: float = Field(10.0, gt=0, le=120)
-    undo: bool = Field(True, description="undo the action once the incident is over and 'check' reports healthy")
+    undo: bool = Field(
+        True,
+        description="If true, the action is undone once the incident is over and the hook's 'check' verb reports "
+        "healthy.",
+    )
 
     @model_validator(mode="after")
     def _check_command_or_url(self) -> Self:
@@ -44,12 +48,19 @@ class MitigationConfig(BaseModel):
     mode: Literal["off", "dry_run", "act"] = "dry_run"
     hooks: tuple[Hook, ...] = Field((), max_length=32)
     after_seconds: float = Field(
-        3.0, ge=0, description="minimum age of an incident, so that one that ends by itself is left alone"
+        3.0,
+        ge=0,
+        description="How long an incident must have lasted before a hook is called, so that incidents that end by "
+        "themselves are left alone.",
     )
-    most_per_hour: int = Field(3, ge=1, le=100, description="maximum actions per hour, over all hooks")
-    zones_out_at_most: int = Field(1, ge=1, description="maximum zones that mitigation may take out of service at once")
+    most_per_hour: int = Field(
+        3, ge=1, le=100, description="The maximum number of actions per hour, for all hooks together."
+    )
+    zones_out_at_most: int = Field(
+        1, ge=1, description="The maximum number of zones that mitigation may take out of service at once."
+    )
     undo_after_seconds: float = Field(
-        30.0, ge=0, description="delay after the incident ends before the action may be undone"
+        30.0, ge=0, description="How long to wait after an incident ends before its action may be undone."
     )
 
     @model_validator(mode="after")

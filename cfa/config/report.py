@@ -40,13 +40,21 @@ class Receiver(Frozen):
     """One receiver of the report: mail addresses, a mail server, a folder or an S3 bucket."""
 
     addresses: Annotated[tuple[str, ...], BeforeValidator(_split_items)] = Field(
-        (), description="mail addresses; sent through the first mail destination's server, or else this machine's"
+        (),
+        description="The mail addresses to send the report to. The mail goes through the server of the first mail "
+        "destination for notifications, or else through this machine's mail server.",
     )
-    smtp: SmtpConfig | None = Field(None, description="send by mail through a separate server")
+    smtp: SmtpConfig | None = Field(
+        None, description="A separate mail server, with its recipients, through which to send the report."
+    )
     folder: Path | None = None
-    bucket: str | None = Field(None, pattern=r"^s3://[^/@?\s]+(/.*)?$", description="s3://BUCKET/PREFIX")
-    endpoint_url: str | None = Field(None, description="S3 endpoint, for a bucket that is not at AWS")
-    region: str | None = Field(None, description="region of the bucket")
+    bucket: str | None = Field(
+        None,
+        pattern=r"^s3://[^/@?\s]+(/.*)?$",
+        description="The S3 location to upload the report to, as s3://BUCKET/PREFIX.",
+    )
+    endpoint_url: str | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
+    region: str | None = Field(None, description="The region of the bucket.")
 
     @model_validator(mode="after")
     def _check_single_target(self) -> Self:
@@ -65,13 +73,17 @@ class Receiver(Frozen):
 class Schedule(Frozen):
     """The time at which last week's report is written, and its formats."""
 
-    every: str = Field("monday 08:00", description="a weekday and a time")
+    every: str = Field(
+        "monday 08:00", description="The weekday and time at which the report is written, such as monday 08:00."
+    )
     time_zone: str = Field(
-        "UTC", description="time zone of the schedule and of the report's weeks and days, e.g. Europe/Berlin"
+        "UTC", description="The time zone of the schedule and of the report's weeks and days, such as Europe/Berlin."
     )
     formats: Annotated[tuple[Format, ...], BeforeValidator(_split_formats, json_schema_input_type=str | list[str])] = (
         Field(
-            (), description="formats written in addition to html; default: xlsx, csv, json, and pdf if it is installed"
+            (),
+            description="The formats to write in addition to html. Defaults to xlsx, csv and json, and also pdf if "
+            "the pdf extra is installed.",
         )
     )
 
@@ -108,5 +120,7 @@ class ReportConfig(Schedule):
 
     to: tuple[Receiver, ...] = ()
     services: tuple[str, ...] = Field(
-        (), description="services to list even if they have no data; fivenines fills this in"
+        (),
+        description="The services that the report lists even if they have no data. This is filled in from the "
+        "top-level `services` section.",
     )

@@ -24,5 +24,10 @@ def check_latency_limit(limit_ms: float) -> float:
 class SlowObjective(Frozen):
     """A latency objective: the fraction of successful responses that must arrive within the limit."""
 
-    limit_ms: Annotated[float, AfterValidator(check_latency_limit)] = Field(description="1, 2, 5, 10, 20, 50 … 5000")
-    objective: float = Field(0.99, gt=0, lt=1, description="fraction of successful responses that must meet the limit")
+    limit_ms: Annotated[float, AfterValidator(check_latency_limit)] = Field(
+        description="The latency limit in milliseconds. It must be 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000 "
+        "or 5000."
+    )
+    objective: float = Field(
+        0.99, gt=0, lt=1, description="The fraction of successful responses that must arrive within the limit."
+    )

@@ -1,12 +1,13 @@
 """Validate incoming bulk counters and apply them to the collector's in-memory state (pure).
 
-Senders post binary messages called *frames*. A names frame registers series, and a counts frame carries one numbered
-batch of increments. Each frame is accepted, recognised as a duplicate or rejected.
+Bulk counters are request counts for very many tables. A *sender* is a process, such as a server, that posts them in
+binary messages called *frames*. A names frame registers series (combinations of table, operation and so on), and a
+counts frame carries one numbered batch of increments. Each frame is accepted, recognised as a duplicate or rejected.
 
 Ingestion has two steps. :meth:`Admission.admit` makes the decision, records the new series or the batch's sequence
 number, and returns a record for the write-ahead log. Once the caller has synced that record, :meth:`Admission.count`
-adds the counts. If the record cannot be written, memory is ahead of the log and must be reloaded:
-:meth:`Admission.replay` rebuilds it from the log's records.
+adds the counts. If the record cannot be written, the state in memory is ahead of the log and must be reloaded:
+:meth:`Admission.replay` rebuilds the state from the log's records.
 """
 
 from dataclasses import dataclass
@@ -37,7 +38,10 @@ from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.interval import interval_of
 
 OPEN_INTERVALS_MAX = 16
-"""The limit on open intervals, each up to tens of megabytes. Late counts for more must wait until some are sealed."""
+"""The limit on five-minute intervals held in memory, each of which takes up to tens of megabytes.
+
+At the limit, counts for any other interval are rejected until an interval has been sealed (written to a file).
+"""
 DROPPED_MAX = 2**53
 
 
@@ -148,7 +152,7 @@ class Admission:
                 BulkRejectionReason.NOT_FINITE, f"sent_at: {header.sent_at}, dropped: {header.dropped}"
             )
         if not frame.increments:
-            return  # it only marks its sequence number as used, as after a rejection, so any timestamp is fine
+            return  # an empty batch (it replaces a rejected one) only uses up its number, so any time is fine
         if header.at > at + FUTURE_SECONDS:
             raise BulkRejectedError(
                 BulkRejectionReason.FROM_THE_FUTURE, f"at: {header.at - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"

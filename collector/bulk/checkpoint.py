@@ -1,8 +1,10 @@
 """Serialise the bulk counters' state, so that a restart need not replay the whole write-ahead log (pure).
 
+Bulk counters are request counts for very many tables, posted to the collector by processes called *senders*.
+
 A checkpoint consists of two files, each ending with its CRC32. The *names* file holds the dictionary of all series, and
-is rewritten only when the dictionary has grown. The *state* file holds the senders and the counts of the intervals that
-are still in memory.
+is rewritten only when the dictionary has grown. The *state* file holds the senders and the counts of the five-minute
+intervals that are still in memory, because they have not yet been *sealed* (written to a Parquet file).
 """
 
 import zlib
@@ -77,7 +79,7 @@ class Snapshot:
 
     @property
     def names(self) -> str:
-        """The name of its names file. The dictionary only grows, so its sizes identify it."""
+        """The name of this snapshot's names file. The dictionary only grows, so its sizes identify its contents."""
         return f"names-{len(self.keys)}-{len(self.tables)}-{len(self.shapes)}.bin"
 
 
@@ -138,7 +140,8 @@ def read_state(data: bytes) -> StateFile:
 def restore(state: StateFile, names: bytes, limits: AdmissionLimits, through: dict[int, int]) -> Admission:
     """Rebuild the in-memory state from a checkpoint; raises ValueError if ``names`` is damaged.
 
-    ``through`` gives the cursor up to which each interval is sealed; counts that are already sealed are left out.
+    ``through`` gives, for each interval, the cursor (log entry number) of the last entry in the interval's sealed file.
+    Counts that are already in a sealed file are left out.
     """
     admission = Admission(limits)
     stored = _decode_with_checksum(names, NamesFile)

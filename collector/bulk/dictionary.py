@@ -1,5 +1,7 @@
 """Map the millions of series of the bulk counters to integer ids, using little memory (pure).
 
+Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
+
 A series is one combination of dimensions (table, host, zone, operation, …). As a Python object it takes half a
 kilobyte; here it takes tens of bytes.
 

@@ -1,5 +1,7 @@
 """The write-ahead log of the bulk counters, which the alarm engine also reads as its feed (shell).
 
+Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
+
 The log stores *frames*, the binary messages in which senders post request counts. Each frame of counts is also a feed
 entry, and has a sequential number, its *cursor*.
 

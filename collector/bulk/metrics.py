@@ -1,4 +1,7 @@
-"""Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell)."""
+"""Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell).
+
+A *sender* is a process that posts frames. A five-minute interval is *sealed* when its counts are written to a file.
+"""
 
 from typing import TYPE_CHECKING
 

@@ -1,5 +1,8 @@
 """The sender's buffer for bulk counters: it counts, builds numbered batches and keeps them until acknowledged (pure).
 
+Bulk counters are request counts for very many tables. A *sender* is a process, such as a server, that posts them to a
+collector in binary messages called *frames*.
+
 Count with :meth:`Outgoing.add`; :meth:`Outgoing.cut` turns the counts so far into batches. Then, as long as
 :meth:`Outgoing.next` returns a frame, post it and pass the response to :meth:`Outgoing.handle_response`.
 :mod:`collector.bulk.sender` does that over HTTP.
@@ -173,7 +176,7 @@ class Outgoing:
     def _on_rejected(self, at: float) -> None:
         """Replace a permanently rejected batch with an empty one that reports the loss.
 
-        If that is rejected too, its sequence number stays missing.
+        If the empty batch is rejected too, it is discarded, and the collector sees a gap in the sequence numbers.
         """
         if self._batches[0].highest >= 0:
             self._drop_counts(self._batches[0], at)

@@ -1,5 +1,7 @@
 """Write and read finished five-minute intervals of bulk counters as Parquet files (shell).
 
+Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
+
 Writing an interval to a file is called *sealing* it. A file is never changed: if counts arrive late, the interval is
 written again as a new file with the next *version* number.
 

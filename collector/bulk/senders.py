@@ -1,5 +1,8 @@
 """Track each sender of bulk counters: which batches have arrived, and what its series numbers mean (pure).
 
+Bulk counters are request counts for very many series (combinations of table, operation and so on). A *sender* is a
+process, such as a server, that posts them to the collector in numbered batches.
+
 Each sender numbers its series itself, so number 7 means different series for different senders. The collector keeps one
 array per sender that translates the sender's *numbers* into the collector's own series *ids*.
 """

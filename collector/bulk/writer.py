@@ -1,5 +1,7 @@
 """Async interface to the storage of bulk counters, and its background housekeeping (shell).
 
+Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
+
 The HTTP handler submits each posted message (a *frame*) here. One thread writes them, and frames that arrive together
 share one fsync. A background loop *seals* finished five-minute intervals, which means writing them to Parquet files. It
 also writes checkpoints and deletes expired files. Counts that arrive late reopen an interval, which is then sealed

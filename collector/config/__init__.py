@@ -26,16 +26,25 @@ class HistoryConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    enabled: bool = Field(True, description="false: keep everything in the ledger's SQLite file")
-    url: str | None = Field(
-        None, description="s3://BUCKET/PREFIX, file:///PATH or a path; none: the folder history in data_dir"
+    enabled: bool = Field(
+        True,
+        description="If true, finished hours are exported to Parquet files. If false, all counts stay in the "
+        "ledger's SQLite file.",
     )
-    endpoint_url: str | None = Field(None, description="s3: URL of an S3-compatible store other than Amazon's")
-    region: str | None = Field(None, description="s3: the bucket's region")
+    url: str | None = Field(
+        None,
+        description="The location of the Parquet files: s3://BUCKET/PREFIX, file:///PATH or a path. Defaults to "
+        "the folder `history` in data_dir.",
+    )
+    endpoint_url: str | None = Field(
+        None, description="With an s3:// url, the URL of an S3-compatible store other than Amazon's."
+    )
+    region: str | None = Field(None, description="With an s3:// url, the region of the bucket.")
     local_seconds: float = Field(
         8 * 86400.0,
         gt=0,
-        description="how long a sealed hour also stays in the ledger's SQLite file; never shorter than late_seconds",
+        description="How long a finished hour also stays in the ledger's SQLite file, in addition to the Parquet "
+        "files. The hour is always kept for at least collector.late_seconds.",
     )
 
 
@@ -44,79 +53,120 @@ class CollectorConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    host: str = Field("127.0.0.1", description="address to listen on")
-    port: int = Field(8081, ge=1, le=65535, description="TCP port to listen on")
-    data_dir: Path = Field(Path(".fivenines/collector"), description="folder of the ledger")
+    host: str = Field("127.0.0.1", description="The address to listen on.")
+    port: int = Field(8081, ge=1, le=65535, description="The TCP port to listen on.")
+    data_dir: Path = Field(
+        Path(".fivenines/collector"),
+        description="The folder that holds the ledger, the collector's database of request counts.",
+    )
     token_file: Path | None = Field(
         None,
-        description="file with the bearer token that writers and readers must present; none: only programs on this machine may write",
+        description="The file with the bearer token that clients must present to write or read. If unset, only "
+        "programs on this machine may write.",
     )
     read_token_file: Path | None = Field(
-        None, description="file with a second token that may only read; needs token_file"
+        None, description="The file with a second token, which only allows reading. Requires token_file."
     )
-    tls_certificate_file: Path | None = Field(None, description="certificate with its chain; none: plain HTTP")
-    tls_key_file: Path | None = Field(None, description="the certificate's key")
+    tls_certificate_file: Path | None = Field(
+        None, description="The collector's TLS certificate, with its chain. If unset, the collector serves plain HTTP."
+    )
+    tls_key_file: Path | None = Field(None, description="The private key of the TLS certificate.")
     client_ca_file: Path | None = Field(
-        None, description="clients must present a certificate from this authority (mTLS); needs tls_certificate_file"
+        None,
+        description="If set, clients must present a certificate issued by the CA in this file (mutual TLS). "
+        "Requires tls_certificate_file.",
     )
     scrape: tuple[ScrapeTarget, ...] = Field(
-        (), description="servers' /metrics pages; the embedded stack fills this in"
+        (),
+        description="The /metrics pages to scrape from the servers of the bundled demo database. `fivenines up` "
+        "fills this in when it runs that database.",
     )
     service_counters: tuple[ServiceCounters, ...] = Field(
-        (), description="request counters to scrape from the servers of your own services; `services` fills this in"
+        (),
+        description="The request counters to scrape from the servers of your own services. This is filled in from "
+        "the top-level `services` section.",
     )
     scrape_share: ScrapeShare | None = Field(
-        None, description="this collector's part of a scrape list that several collectors share; none: all of it"
+        None,
+        description="If several collectors share one list of servers to scrape, the part of the list that this "
+        "collector scrapes. If unset, this collector scrapes every server.",
     )
     scrape_interval_seconds: float = Field(2.0, gt=0)
     scrape_timeout_seconds: float = Field(1.0, gt=0)
     feed_retention_seconds: float = Field(
         3600.0 * 6,
         gt=0,
-        description="how long the alarm engine may be down and still catch up entry by entry, and how far back a backtest is exact",
+        description="How long the feed, the log of incoming results, is kept. The alarm engine can be down this "
+        "long and still catch up on every entry, and a backtest (a replay of past results) is exact "
+        "this far back.",
     )
     seal_after_seconds: float = Field(
         600.0,
         ge=0,
-        description="a five-minute interval stays open this long after its end; later data makes a new version",
+        description="How long after its end a five-minute interval of counts is sealed (made final). Data that "
+        "arrives later is stored as a new version of the interval.",
     )
     late_seconds: float = Field(
-        7 * 86400.0, gt=0, description="readings older than this are rejected (a canary's spool holds less)"
+        7 * 86400.0,
+        gt=0,
+        description="Results older than this are rejected. A canary's spool, its buffer of undelivered results, "
+        "normally fills up before any result gets this old.",
     )
     failure_retention_seconds: float = Field(
-        30 * 86400.0, gt=0, description="how long the details of failed attempts are kept; their counts stay"
+        30 * 86400.0,
+        gt=0,
+        description="How long the details of failed attempts are kept. The attempts are still counted after their "
+        "details are deleted.",
     )
     interval_retention_seconds: float = Field(
-        400 * 86400.0, gt=0, description="how long counts, unobserved probes and health reports are kept"
+        400 * 86400.0,
+        gt=0,
+        description="How long the ledger keeps request counts, counts of unobserved probes (planned, but without "
+        "a usable result) and the canaries' health reports.",
     )
     jetstream: JetStreamIntakeConfig | None = Field(
-        None, description="receive batches from a NATS stream as well as over HTTP"
+        None, description="If set, the collector receives canaries' results from a NATS stream as well as over HTTP."
     )
     history: HistoryConfig = HistoryConfig()
     counters_series_max: int = Field(
-        4_000_000, ge=1, description="maximum number of series of bulk counters (POST /v1/counters); more are rejected"
+        4_000_000,
+        ge=1,
+        description="The maximum number of series (combinations of table, operation, zone and so on) in the bulk "
+        "counters, the request counts sent to POST /v1/counters. Further series are rejected.",
     )
     counters_feed_bytes: int = Field(
-        1024**3, ge=0, description="how much of the bulk counters' log is kept for readers of its feed"
+        1024**3,
+        ge=0,
+        description="How much of the log of bulk counters (the request counts sent to POST /v1/counters) is kept, "
+        "so that readers such as the alarm engine can catch up.",
     )
     customers: CustomersConfig = CustomersConfig()
     connections_max: int = Field(
-        256, ge=1, description="maximum number of open connections; at the limit, an idle one is closed"
+        256,
+        ge=1,
+        description="The maximum number of open connections. At the limit, an idle connection is closed to make room.",
     )
     request_seconds: float = Field(
-        10.0, gt=0, description="timeout for reading a request's headers, and for reading its body"
+        10.0,
+        gt=0,
+        description="The timeout for reading a request's headers. The same timeout applies again to reading the body.",
     )
     confirm_asks_per_minute: int = Field(
         12,
         ge=0,
         le=600,
-        description="how often canaries in other zones are asked to recheck an endpoint that failed in one zone; 0: never",
+        description="When an endpoint fails in one zone, the collector asks the canaries in other zones to probe "
+        "it too. This limits those requests per minute; 0 turns them off.",
     )
     expose_merged: bool = Field(
-        True, description="show the merged observations on /metrics to clients with read access"
+        True,
+        description="If true, /metrics also shows the merged results of all observers to clients that have read "
+        "access.",
     )
     remote_write: tuple[RemoteWriteConfig, ...] = Field(
-        (), description="receivers of Prometheus remote write 1.0 that the merged observations are pushed to"
+        (),
+        description="The receivers to which the merged results of all observers are pushed by Prometheus remote "
+        "write 1.0.",
     )
 
     @property

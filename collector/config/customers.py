@@ -12,12 +12,14 @@ class CustomerConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    name: str = Field(min_length=1, max_length=255, description="the name used in statistics and reports")
+    name: str = Field(min_length=1, max_length=255, description="The customer's name in statistics and reports.")
     ids: tuple[str, ...] = Field(
-        (), description="AWS_CSM_CLIENT_ID, service.name (OTLP) or job (remote write); the name itself always matches"
+        (),
+        description="The ids by which the customer's applications identify themselves: AWS_CSM_CLIENT_ID, "
+        "service.name (OTLP) or job (remote write). The customer's name always matches too.",
     )
-    table: str = Field("", max_length=255, description="the default table when an application reports none")
-    zone: str = Field("", max_length=255, description="the default zone when an application reports none")
+    table: str = Field("", max_length=255, description="The table to assume when an application reports none.")
+    zone: str = Field("", max_length=255, description="The zone to assume when an application reports none.")
 
 
 class CounterRule(BaseModel):
@@ -30,12 +32,17 @@ class CounterRule(BaseModel):
     customer_label: str = "job"
     table_label: str = "table"
     operation_label: str = Field(
-        "operation", description="the label that holds an operation class (write, …) or an API name (PutItem, …)"
+        "operation",
+        description="The label that holds an operation class, such as write, or an API name, such as PutItem.",
     )
     outcome_label: str = Field(
-        "outcome", description="the label that holds an outcome, an HTTP status, or a key of `outcomes`"
+        "outcome", description="The label that holds an outcome, an HTTP status, or a key of `outcomes`."
     )
-    outcomes: dict[str, Outcome] = Field({}, description="the outcome for each other value of outcome_label")
+    outcomes: dict[str, Outcome] = Field(
+        {},
+        description="Maps values of outcome_label that are neither an outcome nor an HTTP status to the outcome "
+        "that they mean.",
+    )
     zone_label: str = "zone"
 
 
@@ -51,32 +58,62 @@ class CustomersConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     known: tuple[CustomerConfig, ...] = Field(
-        (), description="customers by name; others are named by the id that they report"
+        (),
+        description="The customers that you know by name. Any other customer is named after the id that its "
+        "applications report.",
     )
-    others: bool = Field(True, description="whether customers that are not in `known` are accepted")
-    customers_max: int = Field(200, ge=1, le=10_000, description="further customers are counted together as 'other'")
+    others: bool = Field(
+        True, description="If true, metrics are also accepted from customers that are not listed in `known`."
+    )
+    customers_max: int = Field(
+        200,
+        ge=1,
+        le=10_000,
+        description="The maximum number of customers that are counted separately. Further customers are counted "
+        "together as 'other'.",
+    )
     tables_max: int = Field(
-        200, ge=1, le=10_000, description="per customer; further tables are counted together as 'other'"
+        200,
+        ge=1,
+        le=10_000,
+        description="The maximum number of tables that are counted separately for each customer. Further tables "
+        "are counted together as 'other'.",
     )
     csm_host: str = Field(
         "127.0.0.1",
-        description="address to listen on; events contain access keys in clear text, so keep it on loopback",
+        description="The address on which to receive the AWS SDKs' client-side monitoring (CSM) events. The "
+        "events contain access keys in clear text, so keep this a loopback address.",
     )
     csm_port: int | None = Field(
-        None, ge=0, le=65535, description="UDP port of SDK client-side monitoring; SDKs send to 31000; none or 0: off"
+        None,
+        ge=0,
+        le=65535,
+        description="The UDP port on which to receive the AWS SDKs' client-side monitoring (CSM) events; SDKs "
+        "send them to 31000. If unset or 0, no events are received.",
     )
-    csm_buffer_bytes: int = Field(8 * 1024 * 1024, ge=4096, description="socket buffer size to request from the kernel")
+    csm_buffer_bytes: int = Field(
+        8 * 1024 * 1024,
+        ge=4096,
+        description="The socket buffer size to request from the kernel for client-side monitoring events.",
+    )
     csm_services: tuple[str, ...] = Field(
-        ("DynamoDB",), description="events of other services are ignored, and counted"
+        ("DynamoDB",),
+        description="The AWS services whose client-side monitoring events are used. Events of other services are "
+        "only counted as ignored.",
     )
-    endpoints: dict[str, str] = Field({}, description="host or host:port that applications call → endpoint name")
+    endpoints: dict[str, str] = Field(
+        {}, description="Maps the host or host:port that applications call to the name of an endpoint."
+    )
     counters: tuple[CounterRule, ...] = Field(
-        DEFAULT_RULES, description="Prometheus counters to ingest from remote write"
+        DEFAULT_RULES, description="The Prometheus counters to ingest from remote write."
     )
     replica_labels: tuple[str, ...] = Field(
         ("__replica__", "prometheus_replica"),
-        description="external labels by which the Prometheus servers of a high-availability pair differ: samples that both send count once",
+        description="The external labels in which the two Prometheus servers of a high-availability pair differ. "
+        "A sample that both servers send is counted once.",
     )
     streams_max: int = Field(
-        20_000, ge=1, description="maximum number of metric streams tracked (OTLP and remote write)"
+        20_000,
+        ge=1,
+        description="The maximum number of metric streams (time series) that are tracked for OTLP and remote write.",
     )

@@ -14,13 +14,27 @@ class JetStreamIntakeConfig(NatsAccess):
     """Intake of batches from a NATS stream as well as HTTP (needs the extra ``nats``): docs/reference/collectors.md."""
 
     stream: str = Field(
-        "FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$", description="name of the stream; created if it does not exist"
+        "FIVENINES",
+        pattern=r"^[A-Za-z0-9_-]{1,64}$",
+        description="The name of the NATS stream, which is created if it does not exist.",
     )
-    shards: int = Field(1, ge=1, le=1024, description="number of shards; must match the canaries' setting")
-    mine: tuple[int, ...] = Field((0,), description="the shards of this collector; each belongs to one collector only")
-    replicas: int = Field(1, ge=1, le=5, description="number of replicas of the stream in a NATS cluster")
+    shards: int = Field(
+        1,
+        ge=1,
+        le=1024,
+        description="The number of shards that the stream is split into. It must equal canary.jetstream.shards.",
+    )
+    mine: tuple[int, ...] = Field(
+        (0,),
+        description="The numbers of the shards that this collector reads. Each shard must be read by only one "
+        "collector.",
+    )
+    replicas: int = Field(1, ge=1, le=5, description="The number of replicas of the stream in a NATS cluster.")
     max_bytes: int = Field(
-        8 * 1024**3, gt=0, description="size limit of the stream; when it is full, batches wait in the canaries' spools"
+        8 * 1024**3,
+        gt=0,
+        description="The size limit of the stream. While the stream is full, results wait at the canaries, in "
+        "their spools.",
     )
 
     @model_validator(mode="after")

@@ -28,34 +28,46 @@ class RemoteWriteConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(
-        pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$", description="identifies the receiver's cursor on disk and its metrics"
+        pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$",
+        description="A name for the receiver. It labels the receiver's metrics and identifies the record on disk "
+        "of how much has been sent.",
     )
-    url: str = Field(description="for Prometheus http://HOST:9090/api/v1/write")
+    url: str = Field(description="The URL to push to. For Prometheus, this is http://HOST:9090/api/v1/write.")
     labels: dict[str, str] = Field(
         default_factory=dict,
-        description="added to every series, such as region and job; collector, unless you set it, is the ledger's own name",
+        description="Labels to add to every series, such as region and job. Unless you set the label `collector`, "
+        "it is added with the name of this collector's ledger (its database).",
     )
     headers: dict[str, str] = Field(
         default_factory=dict,
-        description="sent with every request, such as X-Scope-OrgID: the tenant of Mimir, Loki and Cortex",
+        description="Headers to send with every request, such as X-Scope-OrgID, which names the tenant in Mimir, "
+        "Loki and Cortex.",
     )
     bearer_token_file: Path | None = None
     username: str | None = None
     password_file: Path | None = None
-    ca_file: Path | None = Field(None, description="CA certificates that verify the receiver; none: the system's")
-    client_certificate_file: Path | None = Field(None, description="the collector's client certificate, with its chain")
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the receiver's certificate. Defaults to the system's CAs."
+    )
+    client_certificate_file: Path | None = Field(
+        None, description="The collector's client certificate, with its chain."
+    )
     client_key_file: Path | None = None
-    step_seconds: float = Field(5.0, ge=0.1, le=60, description="minimum time between two samples of a series")
+    step_seconds: float = Field(5.0, ge=0.1, le=60, description="The minimum time between two samples of a series.")
     samples_per_request: int = Field(5000, ge=1, le=100_000)
-    shards: int = Field(4, ge=1, le=64, description="number of parallel requests")
+    shards: int = Field(4, ge=1, le=64, description="The number of requests that are sent in parallel.")
     timeout_seconds: float = Field(30.0, gt=0)
     first_wait_seconds: float = Field(
-        0.1, gt=0, description="first retry delay; it doubles with every failure, with jitter"
+        0.1,
+        gt=0,
+        description="The delay before the first retry. The delay doubles with every further failure, with random "
+        "jitter.",
     )
-    longest_wait_seconds: float = Field(10.0, gt=0, description="maximum retry delay")
+    longest_wait_seconds: float = Field(10.0, gt=0, description="The maximum delay between retries.")
     backfill: bool = Field(
         False,
-        description="begin with the oldest feed entry that is kept, not with the newest; receivers may reject old samples",
+        description="If true, pushing begins with the oldest results still in the collector's feed (its log of "
+        "recent results) instead of the newest. Receivers may reject old samples.",
     )
 
     @field_validator("url")

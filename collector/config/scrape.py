@@ -53,7 +53,9 @@ class ScrapeTarget(BaseModel):
 
     name: str
     zone: str
-    role: str = Field(description="router or node (the bundled store), or server (your own service)")
+    role: str = Field(
+        description="The kind of server: router or node for the bundled demo database, or server for your own service."
+    )
     url: str
 
 
@@ -62,8 +64,8 @@ class ScrapeShare(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    of: int = Field(ge=1, le=1000, description="how many collectors share the list")
-    mine: int = Field(ge=0, description="this collector's number, from 0")
+    of: int = Field(ge=1, le=1000, description="The number of collectors that share the list.")
+    mine: int = Field(ge=0, description="This collector's number among them, counting from 0.")
 
     @model_validator(mode="after")
     def _check_index(self) -> Self:
@@ -90,16 +92,19 @@ class CountedRequests(BaseModel):
     )
     part: Annotated[str, AfterValidator(_validate_label_name)] | None = Field(
         None,
-        description="the label that names a part of the service, such as route; none: it is counted as a whole",
+        description="The label that divides the service into parts, such as route. If unset, the service is "
+        "counted as a whole.",
     )
     duration: Annotated[str, AfterValidator(_validate_histogram_name)] | None = Field(
-        None, description="the histogram of the requests' durations, such as shop_request_seconds"
+        None, description="The histogram of the requests' durations, such as shop_request_seconds."
     )
     build_info: Annotated[str, AfterValidator(_validate_metric_name)] | None = Field(
-        None, description="the metric whose label names the server's version, such as shop_build_info"
+        None, description="The metric that has the server's software version in a label, such as shop_build_info."
     )
     version_label: Annotated[str, AfterValidator(_validate_label_name)] | None = Field(
-        None, description="the label that names the version: of build_info (none: version), or else of the counter"
+        None,
+        description="The label that holds the software version. With build_info it is a label of that metric and "
+        "defaults to `version`; otherwise it is a label of the request counter.",
     )
 
 
@@ -109,9 +114,13 @@ class ServiceCounters(CountedRequests):
     service: str = Field(min_length=1, max_length=64)
     source: Literal["page", "prometheus"] = Field(
         "page",
-        description="page: the targets are the servers' own pages; prometheus: they are Prometheus servers to query",
+        description="With page, the targets are the servers' own metrics pages. With prometheus, the targets are "
+        "Prometheus servers to query.",
     )
     targets: tuple[ScrapeTarget, ...] = ()
     asked: tuple[str, ...] = Field(
-        (), description="parts of the service that canaries already probe with checks; they are not counted here"
+        (),
+        description="The parts of the service, such as URL paths, that canaries already probe with checks. The "
+        "servers' counts for these parts are ignored, because they include the canaries' own "
+        "requests.",
     )

@@ -181,7 +181,7 @@ class History:
                 self._use_index(lambda index: index.update_manifests({path: written.encode()}))
 
     def read_interval(self, ledger: str, start: int, version: int) -> tuple[list[Series], Table]:
-        """Return one sealed version of an interval: its series, and a table whose first column indexes them."""
+        """Return one stored version of an interval: its series, and a table whose first column indexes them."""
         zones: dict[str, pa.Table] = {}
         for read in self.catalog.plan_hours(ledger, {start: version}):
             for file in read.manifest.files_of_kind("intervals"):

@@ -35,7 +35,7 @@ ROUND_SECONDS, BETWEEN_SECONDS = 5.0, 0.05
 GATHER_SECONDS = 600.0
 """Late versions of an hour wait this long, so that several are exported together."""
 ROWS_PER_ROUND = 24
-"""The number of sealed rows deleted or restored at a time; each is up to a few megabytes."""
+"""The number of sealed (finalised) ledger rows deleted or restored at a time; each is up to a few megabytes."""
 REMOVED_AT_ONCE = 24
 
 T = TypeVar("T")

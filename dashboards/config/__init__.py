@@ -19,18 +19,23 @@ class ConsoleConfig(Frozen):
     port: int = Field(8080, ge=1, le=65535)
     cfa: str = "http://127.0.0.1:8082"
     cfa_token_file: Path | None = Field(
-        None, description="file with the alarm engine's read token, if cfa.read_token_file is set"
+        None,
+        description="The file with the token for reading from the alarm engine. It is needed if "
+        "cfa.read_token_file is set.",
     )
-    read_token_file: Path | None = Field(None, description="file with the login password; if unset, no login is needed")
-    region: str | None = Field(None, description="the entry of `regions` that this console shows")
+    read_token_file: Path | None = Field(
+        None, description="The file with the console's login password. If unset, no login is needed."
+    )
+    region: str | None = Field(None, description="The region that this console shows, as a key of `regions`.")
     regions: dict[str, Annotated[str, Field(pattern="^https?://")]] = Field(
-        {}, description="the console URL of each region, for the links in the header"
+        {}, description="Maps each region to the URL of its console, for the links in the page header."
     )
-    status_title: str = Field("Service status", description="the heading of /status")
+    status_title: str = Field("Service status", description="The heading of the /status page.")
     public_services: tuple[str, ...] = Field(
         (),
         max_length=100,
-        description="services that /status shows without a login; if empty, it shows all, behind the login",
+        description="The services that the /status page shows without a login. If empty, the page shows all "
+        "services and is protected by the console's login.",
     )
 
 

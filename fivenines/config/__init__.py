@@ -34,16 +34,31 @@ class TrafficConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     tables: tuple[str, ...] = ("orders", "sessions")
-    requests_per_second: float = Field(4.0, ge=0, description="total over all tables; 0 turns the traffic off")
+    requests_per_second: float = Field(
+        4.0, ge=0, description="The request rate over all tables together. 0 turns the sample traffic off."
+    )
     admin_host: str = "127.0.0.1"
     admin_port: int = Field(8094, ge=1, le=65535)
     admin_token_file: Path | None = None
-    routers: tuple[str, ...] = Field((), description="base URLs to use in turn; fivenines up fills this in")
+    routers: tuple[str, ...] = Field(
+        (),
+        description="The base URLs of the demo database's routers (front-end servers), which are used in turn. "
+        "`fivenines up` fills this in.",
+    )
     access_key_id: str = "fivenines"
     secret_access_key_file: Path | None = None
     csm_host: str = "127.0.0.1"
-    csm_port: int | None = Field(None, ge=0, le=65535, description="UDP port for the first application's SDK events")
-    collector: str | None = Field(None, description="base URL that the second application's hook posts to")
+    csm_port: int | None = Field(
+        None,
+        ge=0,
+        le=65535,
+        description="The UDP port to which the first sample application sends its SDK's client-side monitoring events.",
+    )
+    collector: str | None = Field(
+        None,
+        description="The base URL of the collector to which the second sample application posts its request "
+        "counts, from a hook in its SDK.",
+    )
     collector_token_file: Path | None = None
 
 
@@ -51,7 +66,8 @@ class Config(Watched):
     """The complete configuration. ``services`` and ``notify`` are shorthand for settings in the other sections."""
 
     state_dir: Path = Field(
-        Path(".fivenines"), description="directory in which fivenines up keeps data, logs, certificates and secrets"
+        Path(".fivenines"),
+        description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
     )
     cluster: ClusterConfig = ClusterConfig()
     canary: CanaryConfig = CanaryConfig()

@@ -45,9 +45,13 @@ class Counters(CountedRequests):
         dict[str, _MetricsUrls],
         AfterValidator(require_unique_addresses),
         BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
-    ] = Field({}, description="the metrics URL of each server, or a mapping from zone to URLs")
+    ] = Field(
+        {},
+        description="The metrics URL of each of the service's servers, or a mapping from each zone to its "
+        "servers' URLs.",
+    )
     prometheus: Annotated[str, BeforeValidator(_server_url, json_schema_input_type=str)] | None = Field(
-        None, description="a Prometheus server to read the counters from, instead of scrape"
+        None, description="A Prometheus server to read the counters from, instead of scraping the service's servers."
     )
 
     @model_validator(mode="before")

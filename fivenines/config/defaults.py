@@ -36,25 +36,32 @@ class Defaults(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     objective: Objective | None = Field(
-        None, description="the availability target, such as 99.9 % or 0.999; default: cfa.objectives.default"
+        None, description="The availability target, such as 99.9 % or 0.999. Defaults to cfa.objectives.default."
     )
     every: _PositiveSeconds | None = Field(
-        None, description="the interval between probes of each check, such as 10s; default: canary.cadence_seconds"
+        None, description="The interval between probes of each check, such as 10s. Defaults to canary.cadence_seconds."
     )
     within: _PositiveSeconds | None = Field(
-        None, description="the timeout of each check, such as 10s; default: canary.deadline_seconds"
+        None, description="The timeout of each check, such as 10s. Defaults to canary.deadline_seconds."
     )
     ca_file: Path | None = Field(
-        None, description="the CA file that verifies https:// and tls:// checks; default: the system's CAs"
+        None,
+        description="The CA file that verifies the certificates in https:// and tls:// checks. Defaults to the "
+        "system's CAs.",
     )
     page_after: _Seconds | None = Field(
-        None, description="how long checks must fail before they page, such as 2m; default: follows from the objective"
+        None,
+        description="How long checks must fail before they page, such as 2m. If unset, the time is derived from "
+        "the availability objective.",
     )
     quorum: int | None = Field(
-        None, ge=1, description="how many locations must see a check fail; default: most of them"
+        None,
+        ge=1,
+        description="How many canary locations must see a check fail before it pages. Defaults to a majority of "
+        "the locations.",
     )
     remind: _Reminder | None = Field(
-        None, description="the time between repeats of an unacknowledged page, or off; default: 1h"
+        None, description="The time between repeats of an unacknowledged page, or off for no repeats. Defaults to 1h."
     )
 
     @property

@@ -59,23 +59,27 @@ class Notice(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     mail: Mail | None = Field(
-        None, description="an address, or to and server; optional: from, username, password_file, security"
+        None,
+        description="A mail address, or a mapping with the keys `to` and `server`. The mapping may also have "
+        "`from`, `username`, `password_file` and `security`.",
     )
     slack: Annotated[Destination, _destination_validator("slack", "url_file")] | None = Field(
-        None, description="a file containing the Slack webhook's URL (url_file)"
+        None, description="The file with the Slack webhook's URL; short for {url_file: FILE}."
     )
-    webhook: Annotated[Destination, _destination_validator("webhook", "url")] | None = Field(None, description="a URL")
+    webhook: Annotated[Destination, _destination_validator("webhook", "url")] | None = Field(
+        None, description="The URL that notifications are posted to."
+    )
     pagerduty: Annotated[Destination, _destination_validator("pagerduty", "routing_key_file")] | None = Field(
-        None, description="a file containing the routing key (routing_key_file)"
+        None, description="The file with PagerDuty's routing key; short for {routing_key_file: FILE}."
     )
     alertmanager: Annotated[Destination, _destination_validator("alertmanager", "url")] | None = Field(
-        None, description="a URL"
+        None, description="The URL of the Alertmanager."
     )
     apprise: Annotated[Destination, _destination_validator("apprise", "url_file")] | None = Field(
-        None, description="a file containing the Apprise URL (url_file)"
+        None, description="The file with the Apprise URL; short for {url_file: FILE}."
     )
     log: Annotated[Destination, _destination_validator("log", "url")] | None = Field(
-        None, description="the path of a log file"
+        None, description="The path of a log file to write notifications to."
     )
 
     @model_validator(mode="before")

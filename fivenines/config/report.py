@@ -14,7 +14,9 @@ class To(Receiver):
     """A recipient of the report; ``mail`` has the same form as under ``notify``."""
 
     mail: Mail | None = Field(
-        None, description="an address, or to and server; optional: from, username, password_file, security"
+        None,
+        description="A mail address, or a mapping with the keys `to` and `server`. The mapping may also have "
+        "`from`, `username`, `password_file` and `security`.",
     )
 
 
@@ -49,7 +51,8 @@ class WeeklyReport(Schedule):
 
     to: Annotated[tuple[_To, ...], BeforeValidator(_as_list, json_schema_input_type=str | To | list[str | To])] = Field(
         (),
-        description="mail addresses, folders or s3://BUCKET/PREFIX; if empty, the report is only listed in the console",
+        description="The mail addresses, folders or s3://BUCKET/PREFIX locations that receive the report. If "
+        "empty, the report is only listed in the console.",
     )
 
     def settings(self, services: Iterable[str]) -> dict[str, Any]:

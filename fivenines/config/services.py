@@ -77,43 +77,65 @@ class Service(Defaults):
 
     objective: Objective | None = Field(
         None,
-        description="the availability target, such as 99.9 % or 0.999; default: defaults.objective, else 99.99 %, or 99.999 % with replicas",
+        description="The availability target, such as 99.9 % or 0.999. Defaults to defaults.objective, or else to "
+        "99.99 % (99.999 % for a service with replicas).",
     )
     slow: Slow | None = Field(
-        None, description="a latency limit such as 500 ms; by default at most 1 % of responses may take longer"
+        None, description="A latency limit, such as 500 ms. By default, at most 1 % of responses may take longer."
     )
-    zones: _Zones = Field({}, description="the service's addresses, as a list or by zone")
+    zones: _Zones = Field(
+        {}, description="The service's IP addresses, as a list or as a mapping from each zone to its addresses."
+    )
     url: Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str)] | None = Field(
-        None, description="the URL to check; short for a first entry of checks"
+        None, description="The URL to check. This is short for listing the URL first in `checks`."
     )
     needs: Annotated[tuple[str, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str])] = Field(
-        (), description="the services that it depends on; if they fail together, one page names the cause"
+        (),
+        description="The services that this service depends on. If they fail together with this service, a single "
+        "page names the cause.",
     )
-    checks: _Checks = Field((), description="URLs or shorthand checks; see docs/guide/services.md")
+    checks: _Checks = Field(
+        (), description="The checks to run, each a URL or a check in shorthand. See docs/guide/services.md."
+    )
     version_header: HeaderName | None = Field(
-        None, description="the response header that holds the version; see docs/reference/gate.md"
+        None, description="The response header that holds the service's software version. See docs/reference/gate.md."
     )
     counters: Counters | None = Field(
-        None, description="request counters exposed by the service's own servers; see docs/reference/servers.md"
+        None, description="The request counters that the service's own servers expose. See docs/reference/servers.md."
     )
     notify: Notices = Field(
-        (), description="destinations for this service's incidents, in addition to the top-level notify"
+        (), description="The destinations for this service's incidents, in addition to those in the top-level `notify`."
     )
     dynamodb: Annotated[str, AfterValidator(_validate_endpoint_url)] | None = Field(
-        None, description="the URL of a DynamoDB or compatible endpoint; see docs/dynamodb/watch-dynamodb.md"
+        None,
+        description="The URL of a DynamoDB or DynamoDB-compatible endpoint to probe. See "
+        "docs/dynamodb/watch-dynamodb.md.",
     )
-    table: str = Field("canary", min_length=1, description="with dynamodb: the canaries' own table")
+    table: str = Field(
+        "canary", min_length=1, description="For a `dynamodb` service, the table reserved for the canaries' probes."
+    )
     replicas: Annotated[
         tuple[RegionName, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])
     ] = Field(
         (),
-        description="with dynamodb, for a global table: the regions that have canaries; their replication lag is measured",
+        description="For a `dynamodb` service with a global table, the regions that run canaries. The replication "
+        "lag from those regions is measured.",
     )
-    profile: str | None = Field(None, description="with dynamodb: the AWS profile that has the key")
-    signing_region: str | None = Field(None, description="with dynamodb; default: the region in the endpoint's name")
-    access_key_id: str | None = Field(None, description="with dynamodb; default: canary.access_key_id")
+    profile: str | None = Field(None, description="For a `dynamodb` service, the AWS profile that has the access key.")
+    signing_region: str | None = Field(
+        None,
+        description="For a `dynamodb` service, the region that requests are signed for. Defaults to the region in "
+        "the endpoint's host name.",
+    )
+    access_key_id: str | None = Field(
+        None,
+        description="For a `dynamodb` service, the id of the access key that signs requests. Defaults to "
+        "canary.access_key_id.",
+    )
     secret_access_key_file: str | None = Field(
-        None, description="with dynamodb; default: canary.secret_access_key_file"
+        None,
+        description="For a `dynamodb` service, the file with the secret access key. Defaults to "
+        "canary.secret_access_key_file.",
     )
 
     @model_validator(mode="after")

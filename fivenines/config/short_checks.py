@@ -24,24 +24,32 @@ class Asked(BaseModel):
 
     model_config = ConfigDict(extra="allow")
 
-    url: str | None = Field(None, description="http://, https://, tcp://HOST:PORT, tls://HOST or dns://NAME")
-    get: str | None = Field(None, description="the URL, with the request's method as the key")
+    url: str | None = Field(
+        None, description="The target to check: an http:// or https:// URL, tcp://HOST:PORT, tls://HOST or dns://NAME."
+    )
+    get: str | None = Field(
+        None,
+        description="The URL to request with GET. For a different method, use post, put, patch or delete as the key.",
+    )
     post: str | None = None
     put: str | None = None
     patch: str | None = None
     delete: str | None = None
-    json_body: JsonValue = Field(None, alias="json", description="the request's body")
+    json_body: JsonValue = Field(None, alias="json", description="The request's body, which is sent as JSON.")
     expect: JsonValue = Field(
         None,
-        description="the expected status, text in the body, or JSON paths with their values; for dns://, the records",
+        description="The expected status, text that the body must contain, or JSON paths with their expected "
+        "values. For a dns:// check, the expected records.",
     )
     every: str | float | None = Field(
-        None, description="the interval between probes, such as 10s; default: the service's"
+        None, description="The interval between probes, such as 10s. Defaults to the service's setting."
     )
     within: str | float | None = Field(
-        None, description="the timeout, after which the check fails; default: the service's"
+        None, description="The timeout, after which the check fails. Defaults to the service's setting."
     )
-    name: str | None = Field(None, description="default: derived from the service's name and the URL's path")
+    name: str | None = Field(
+        None, description="The name of the check. By default, it is derived from the service's name and the URL's path."
+    )
 
 
 def expand_check(value: Any) -> dict[str, Any]:

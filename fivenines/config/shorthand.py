@@ -25,12 +25,18 @@ class Watched(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     services: Services = Field(
-        {}, description="the services by name, each with its URLs, or with checks and an objective"
+        {},
+        description="The services to monitor, by name. Each has either its URLs, or settings such as checks and "
+        "an objective.",
     )
-    defaults: Defaults = Field(Defaults(), description="settings for all services that do not have their own")
-    notify: Notices = Field((), description="destinations for pages and tickets")
+    defaults: Defaults = Field(
+        Defaults(), description="The settings that apply to every service that does not set its own."
+    )
+    notify: Notices = Field(
+        (), description="The destinations for pages (urgent notifications) and tickets (notifications that can wait)."
+    )
     report: WeeklyReport | None = Field(
-        None, description="schedule and recipients of the weekly report; if unset, reports are made only on demand"
+        None, description="The schedule and recipients of the weekly report. If unset, reports are made only on demand."
     )
 
 

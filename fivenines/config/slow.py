@@ -23,10 +23,10 @@ class _Slow(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str)] = Field(
-        description="1, 2, 5, 10, 20, 50, 100, 200 or 500 ms, 1, 2 or 5 s"
+        description="The latency limit. It must be 1, 2, 5, 10, 20, 50, 100, 200 or 500 ms, or 1, 2 or 5 s."
     )
     objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)] = Field(
-        0.99, description="the fraction of successful responses that must arrive within the limit"
+        0.99, description="The fraction of successful responses that must arrive within the limit."
     )
 
     @property

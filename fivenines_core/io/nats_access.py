@@ -21,14 +21,20 @@ class NatsAccess(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     servers: tuple[str, ...] = Field(
-        min_length=1, description="one or more servers of a cluster, as nats://host:4222 or tls://host:4222"
+        min_length=1, description="One or more servers of a NATS cluster, as nats://host:4222 or tls://host:4222."
     )
-    token_file: Path | None = Field(None, description="file with the server's authorization token")
-    credentials_file: Path | None = Field(None, description="the .creds file of a user, as nsc writes it (needs nkeys)")
-    nkey_file: Path | None = Field(None, description="file with the seed of a user's NKey (needs nkeys)")
-    ca_file: Path | None = Field(None, description="CA file that verifies the server; none: the system's CAs")
-    certificate_file: Path | None = Field(None, description="client certificate, if the server requires one")
-    key_file: Path | None = Field(None, description="the certificate's key")
+    token_file: Path | None = Field(None, description="The file with the NATS server's authorization token.")
+    credentials_file: Path | None = Field(
+        None, description="A NATS user's .creds file, as written by the nsc tool. Requires the Python package nkeys."
+    )
+    nkey_file: Path | None = Field(
+        None, description="The file with the seed of a NATS user's NKey. Requires the Python package nkeys."
+    )
+    ca_file: Path | None = Field(
+        None, description="The CA file that verifies the NATS server's certificate. Defaults to the system's CAs."
+    )
+    certificate_file: Path | None = Field(None, description="The client certificate, if the NATS server requires one.")
+    key_file: Path | None = Field(None, description="The private key of the client certificate.")
 
     @model_validator(mode="after")
     def _check_credentials(self) -> Self:

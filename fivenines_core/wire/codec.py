@@ -39,7 +39,8 @@ class Batch(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     """The results that one host sends in one request. ``(host, boot, sequence)`` identifies it; duplicates are ignored.
 
     ``boot`` identifies one run of the host's process. ``sequence`` starts at 1 with each boot and has no gaps.
-    ``sent_at`` is the host's UTC time, used to measure its clock offset.
+    ``sent_at`` is the host's UTC time, used to measure its clock offset. ``unobserved`` counts the planned probes that
+    were not sent or gave no usable result.
     """
 
     host: str
@@ -102,9 +103,10 @@ class HealthSpan(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 class FailureRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """One failed or excluded attempt in full, with the host that observed it.
 
-    ``recused`` means that the host had marked its results as untrusted. ``fate`` and ``fate_detail`` are the outcome
-    that the router reported for the request (:class:`collector.ingest.server_outcome.ServerOutcome`), or None if it was not
-    queried.
+    An excluded attempt is neither good nor bad, because it was throttled or was the customer's own mistake. ``recused``
+    means that the host had marked its results as untrusted. ``fate`` and ``fate_detail`` are the outcome that the
+    router reported for the request (:class:`collector.ingest.server_outcome.ServerOutcome`), or None if the router was
+    not queried.
     """
 
     host: str

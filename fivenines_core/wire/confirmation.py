@@ -1,9 +1,11 @@
 """Messages by which a collector asks canaries in other zones to repeat a probe that has just failed (pure).
 
+The repeated probe is called a *confirmation*: it shows whether other zones see the same failure.
+
 ``GET /v1/asks?after=NUMBER&wait=SECONDS`` returns one :class:`ConfirmationRequests`, waiting up to ``wait`` seconds for
-the first request after ``NUMBER``. Without ``after`` it responds at once with the number to start from. With JetStream
-the same value is published on :data:`SUBJECT`, over core NATS and without storage, since a request is only useful
-immediately.
+the first request after ``NUMBER``. Without ``after``, the collector responds at once with the number to start from.
+With JetStream, the same message is published on :data:`SUBJECT`, over core NATS and without storage, since a request is
+only useful immediately.
 """
 
 import msgspec

@@ -1,6 +1,7 @@
 """The record of a single request attempt and its enums, shared by canaries, collector and alarm engine (pure).
 
-Failures are kept in full, each as an :class:`Observation`. Successes are only counted
+Failures are kept in full, each as an :class:`Observation`. So are *excluded* attempts, which count as neither good nor
+bad because the customer's own limit or mistake caused them. Successes are only counted
 (:mod:`fivenines_core.wire.series`).
 """
 

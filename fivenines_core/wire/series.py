@@ -96,7 +96,7 @@ class Health:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TargetState:
-    """The result of a server's last scrape. A server that did not respond is unobserved, not healthy.
+    """The result of a server's last scrape. If the server did not respond, its health is unknown, not good.
 
     ``gauges`` holds the worst value of each of its :data:`DURABILITY_GAUGES`. It is empty for routers and for servers
     that did not respond.
@@ -127,13 +127,13 @@ class RequestFate:
 class FeedEntry:
     """One durable, ordered entry of the collector's feed: the contents of one accepted batch or one scrape.
 
-    ``cursor`` grows by at least one with each entry; a reader stores the last one it has applied. ``received_at`` is
-    the collector's UTC time and the alarm engine's only clock. It decreases only if the collector's clock was set back
-    (:mod:`fivenines_core.wire.feed_time`).
+    ``cursor`` grows by at least one with each entry; a reader stores the last cursor that it has applied.
+    ``received_at`` is the collector's UTC time and the alarm engine's only clock. It decreases only if the collector's
+    clock was set back (:mod:`fivenines_core.wire.feed_time`).
 
-    ``excluded`` counts, by five-minute interval, the canary attempts that exclusions have newly removed from the
-    statistics. A negative count means that an exclusion was undone. ``readings`` report what was observed, whether
-    excluded or not.
+    An *exclusion* is a time span that an operator has removed from the availability statistics. ``excluded`` counts, by
+    five-minute interval, the canary attempts that exclusions have newly removed. A negative count means that an
+    exclusion was undone. ``readings`` report what was observed, whether excluded or not.
     """
 
     cursor: int
