@@ -300,11 +300,12 @@ class RetryPolicy:
 
     def _while_down(self, outage: _Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of each retry that a failing address is waiting for."""
-        if not outage.is_confirmed and outage.probed_at <= outage.began_at:
+        is_last_retry = self._retries_left == 1 and self._settings.interval_seconds > MINUTE_SECONDS
+        if not outage.is_confirmed and outage.probed_at <= outage.began_at and not is_last_retry:
             yield outage.retry_from, NO_RESERVE
         waits = (*self._settings.waits, RETURNING_OUTAGE_SECONDS)
-        if self._retries_left == 1 and self._settings.interval_seconds > MINUTE_SECONDS:
-            # Spent on a shorter wait, the last retry could leave the page to a planned probe that is far away.
+        if is_last_retry:
+            # Spent any earlier, the last retry could leave the page to a planned probe that is far away.
             waits = (max(self._settings.waits), RETURNING_OUTAGE_SECONDS)
         if (moment := self._next_page_moment(outage, waits)) is not None:
             yield moment, NO_RESERVE

@@ -11,6 +11,7 @@ from dataclasses import replace
 from cfa.config.destinations import LOG_NAME, Destination, Escalation, NotifiedSeverity, Route, destinations_by_name
 from cfa.incidents.incident import Incident, with_table_alias
 from cfa.incidents.notification import Notification, PendingNotification
+from fivenines_core.model.subject import owner_of
 
 REPEATING_KINDS = ("alertmanager", "pagerduty")
 
@@ -93,7 +94,7 @@ def _matches(
         if key not in scope or ("*" not in values and scope[key] not in values):
             return False
     tables = {scope.get("table", ""), *more_tables}
-    services = {table.partition("/")[0] for table in tables}  # the table shop/checkout belongs to the service shop
+    services = {owner_of(table) for table in tables}  # the table shop/checkout belongs to the service shop
     return not route.tables or bool((tables | services) & set(route.tables))
 
 

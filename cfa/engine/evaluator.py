@@ -73,7 +73,7 @@ class Evaluator(EvaluatorState):
                 self.stale_replicas.ingest(entry)
         elif entry.vantage is Vantage.SERVER:
             self.servers.ingest(entry)
-            self.joins.ingest(entry)
+            self.request_outcomes.ingest(entry)
             self.stalled_archive.ingest(entry)
         if entry.host not in self.observers.untrusted:
             self.statistics.exclude(entry.excluded)
@@ -153,8 +153,8 @@ class Evaluator(EvaluatorState):
         if events:
             self._reset_after_close()
         events += self.checks.resolve(incident_id, reason, self.at)
-        for key in [key for key, incident in self.others.open.items() if incident.id == incident_id]:
-            events += self.others.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
+        for key in [key for key, incident in self.rule_incidents.open.items() if incident.id == incident_id]:
+            events += self.rule_incidents.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
                 if detector.key == key:
                     detector.mark_resolved()
@@ -171,8 +171,8 @@ class Evaluator(EvaluatorState):
         ]
         incidents += [
             *self.checks.incidents(),
-            *self.others.open.values(),
-            *self.others.closed,
+            *self.rule_incidents.open.values(),
+            *self.rule_incidents.closed,
             *(incident for detector in self.counter_detectors for incident in detector.incidents.all_incidents),
         ]
         return sorted(map(self.triage.view, incidents), key=lambda i: (i.opened_at, i.id), reverse=True)
@@ -279,7 +279,7 @@ class Evaluator(EvaluatorState):
             allowed=statistics.allowed,
             allowed_by_default=statistics.objective.allowed(),
             servers=self.servers,
-            request_outcomes=self.joins,
+            request_outcomes=self.request_outcomes,
             untrusted_hosts=tuple(sorted(self.observers.untrusted)),
             silent_zones=self._silent_zones(),
             blamed=tuple(
@@ -308,11 +308,13 @@ class Evaluator(EvaluatorState):
     def _detect_missing_canaries(self, at: float, grace_seconds: float = 0.0) -> list[IncidentEvent]:
         """Open or close the single incident that reports that no canary is sending results."""
         since = self.canary_at
-        if since is None or (at - since <= BLIND_SECONDS + grace_seconds and no_canaries.KEY not in self.others.open):
+        if since is None or (
+            at - since <= BLIND_SECONDS + grace_seconds and no_canaries.KEY not in self.rule_incidents.open
+        ):
             return []
         region = self.config.region
         servers = self.servers.assess({"region": region}, since, 0)
-        return self.others.record(no_canaries.detect_silence(region, at, since, servers))
+        return self.rule_incidents.record(no_canaries.detect_silence(region, at, since, servers))
 
     def _update_blindness(self, at: float) -> list[IncidentEvent]:
         """Track whether any canary is reporting, and update the open incidents once when that changes."""
@@ -361,8 +363,8 @@ class Evaluator(EvaluatorState):
         """Evaluate the simple detectors (archive, refused canaries, certificates, replicas) and return their events."""
         events: list[IncidentEvent] = []
         for detector in self.detectors:
-            detection = detector.evaluate(self.at, self.others.open.get(detector.key))
-            events += self.others.record(detection) if detection else []
+            detection = detector.evaluate(self.at, self.rule_incidents.open.get(detector.key))
+            events += self.rule_incidents.record(detection) if detection else []
         return events
 
     def _explain(self, context: EvaluationContext) -> tuple[ScopeScan | None, tuple[Explanation, ...]]:

@@ -33,7 +33,7 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import service_of
 
 
 class EvaluatorState:
@@ -43,7 +43,7 @@ class EvaluatorState:
     * ``statistics``: the counts and evidence from canary probes.
     * ``observers``: the canary hosts, and which of them are trusted.
     * ``servers``: the health and request counts that servers report about themselves.
-    * ``joins``: the outcome that the server recorded for each recently failed probe.
+    * ``request_outcomes``: the outcome that the server recorded for each recently failed probe.
     * ``versions``: request counts by deployed version, for the deployment gate.
 
     Detectors:
@@ -67,7 +67,7 @@ class EvaluatorState:
         self.statistics = CanaryStatistics(config)
         self.observers = ObserverTrust()
         self.servers = ServersView()
-        self.joins = RequestOutcomes()
+        self.request_outcomes = RequestOutcomes()
         self.versions = VersionHistory()
         self.canaries = CanaryDetector(self._page_thresholds_for)
         self._zones: dict[str, str] = {}
@@ -89,7 +89,7 @@ class EvaluatorState:
         self.stale_replicas = StaleReplicaDetector(config.region)
         self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
         """The simple detectors, in the order in which they are evaluated."""
-        self.others = OpenIncidents()
+        self.rule_incidents = OpenIncidents()
         """The incidents of the simple detectors."""
         self.at = 0.0
         self.feed_at = 0.0

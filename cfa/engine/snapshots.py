@@ -22,8 +22,8 @@ from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.set_back import shift_timestamps
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import service_of
 
 VERSION = 11
 OLDER_VERSIONS = (5, 6, 7, 8, 9, 10)
@@ -46,7 +46,9 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
         **{name: getattr(evaluator.statistics, name) for name in ("windows", "matrix", "evidence", "attempts")},
-        **{name: getattr(evaluator, name) for name in ("servers", "joins", "others", "versions", "checks")},
+        **{name: getattr(evaluator, name) for name in ("servers", "versions", "checks")},
+        "joins": evaluator.request_outcomes,
+        "others": evaluator.rule_incidents,
         "durability": evaluator.stalled_archive,
         "refused": evaluator.refused_canaries,
         "expiring": evaluator.expiring_certificates,
@@ -187,7 +189,7 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
 def _adopt_legacy_incidents(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     """Hand the open incidents of the two counter detectors of version 7 and earlier to the current detector."""
     for name, (key, vantage) in LEGACY_COUNTER_DETECTORS.items():
-        incident = evaluator.others.open.pop(key, None)
+        incident = evaluator.rule_incidents.open.pop(key, None)
         if incident is not None:
             tables = [values[0] for family, values in state[name]["nodes"] if family == "table"]
             evaluator.counters.adopt(incident, vantage, tables)

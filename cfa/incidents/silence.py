@@ -17,7 +17,7 @@ from typing import Literal, Self
 
 from cfa.incidents.incident import SEVERITY_ORDER, Severity, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import service_of
 
 MuteKind = Literal["silence", "maintenance"]
 

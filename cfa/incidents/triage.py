@@ -44,6 +44,7 @@ class TriagedIncident:
     * ``told_at``: when people were paged.
     * ``reminded_at``: when an unacknowledged page was last repeated.
     * ``uncovered_at``: since when no mute covers the incident.
+    * ``holds_update``: true if a mute held back an update about checks, which may be news for other destinations.
     * ``hushed``: the times of pages that a mute held back.
     * ``entries``: the timeline entries added by triage.
     * ``signatures``: the records of operators closing the incident by hand.
@@ -55,6 +56,7 @@ class TriagedIncident:
     told_at: float | None = None
     reminded_at: float = 0.0
     uncovered_at: float | None = None
+    holds_update: bool = False
     acknowledged_at: float | None = None
     acknowledged_by: str | None = None
     muted_by: tuple[str, ...] = ()
@@ -131,6 +133,8 @@ class Triage:
         triaged.incident = incident
         if event.event == "reopened":
             triaged.told_at = None
+        if event.notify == "trigger" or (event.event == "reopened" and event.notify):
+            triaged.acknowledged_at = triaged.acknowledged_by = None  # it covered only what was known at the time
         if event.notify == "trigger" or event.event == "reopened":
             # If this event widens the incident beyond its mute, it must page.
             triaged.muted_by = self._find_muting_ids(triaged, event.at)
@@ -152,17 +156,16 @@ class Triage:
             self._mark_paged(triaged, event.at)
             return event.event, "trigger"
         if event.event in ("closed", "folded"):
-            was_paged, triaged.told, triaged.wants = triaged.told, False, False
+            was_paged, triaged.told, triaged.wants, triaged.holds_update = triaged.told, False, False, False
             return event.event, "resolve" if was_paged else None
+        triaged.holds_update |= muted and event.notify == "update" and bool(event.incident.affected)
         if event.event == "reopened" and event.notify == "update" and not muted:  # a return, announced without a page
             triaged.told = True
         return event.event, event.notify if triaged.told and not muted else None
 
     def _mark_paged(self, triaged: TriagedIncident, at: float) -> None:
-        triaged.told, triaged.told_at = True, at
-        triaged.acknowledged_at = triaged.acknowledged_by = (
-            None  # an acknowledgement covers only what was known at the time
-        )
+        triaged.told, triaged.told_at, triaged.holds_update = True, at, False
+        triaged.acknowledged_at = triaged.acknowledged_by = None
 
     # --- Mutes ---
 
@@ -198,7 +201,10 @@ class Triage:
         is_handled = triaged.acknowledged_at is not None and reason != "broader_than_silence"
         if muting or is_handled or not triaged.wants:
             triaged.add_entry(name, at, reason, note=", ".join(muting or before))
-            return [self._build_event(triaged, name, at, reason)]
+            if muting or not triaged.holds_update:
+                return [self._build_event(triaged, name, at, reason)]
+            triaged.told, triaged.holds_update = True, False
+            return [self._build_event(triaged, name, at, reason, "update")]
         self._mark_paged(triaged, at)
         triaged.add_entry("paged", at, reason, note=f"was muted by {', '.join(before)}")
         return [self._build_event(triaged, "paged", at, reason, "trigger")]

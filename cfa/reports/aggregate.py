@@ -19,9 +19,9 @@ from numpy.typing import NDArray
 
 from cfa.reports.model import source_name
 from cfa.reports.sla import ERRORS, PROCESSED, SlaCounts
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import service_of
 from fivenines_core.wire.totals import TotalKey, Totals
 
 ScopeKey = tuple[str, str, str, str]

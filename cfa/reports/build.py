@@ -31,6 +31,7 @@ from cfa.reports.sla import (
 )
 from cfa.reports.summary import ReportBins, build_summaries, total_lines
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import sum_rows
@@ -66,7 +67,7 @@ class ReportTerms:
         """Return a scope's objective. A component of a service inherits the service's unless it has its own."""
         if kind not in ("table", "service", "part"):
             return self.objective
-        return self.tables.get(scope, self.tables.get(scope.partition("/")[0], self.objective))
+        return self.tables.get(scope, self.tables.get(owner_of(scope), self.objective))
 
 
 def build_report(

@@ -11,7 +11,8 @@ from cfa.config.slow import SlowObjective
 from cfa.reports.aggregate import Ints
 from cfa.reports.model import LatencyLine
 from cfa.reports.sla import request_availability, verdict
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, service_of
+from fivenines_core.model.subject import service_of
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.totals import TotalKey
 
 

@@ -23,6 +23,7 @@ from cfa.reports.model import (
 )
 from cfa.reports.period import Period
 from cfa.reports.summary import worst_first
+from fivenines_core.model.subject import owner_of
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.AvailabilityFigure.source`, in display order."""
@@ -114,7 +115,7 @@ def build_headlines(report: Report) -> list[Headline]:
                 incidents=tuple(
                     incident
                     for incident in notified
-                    if not scope or scope in {table.partition("/")[0] for table in incident.tables}
+                    if not scope or scope in {owner_of(table) for table in incident.tables}
                 ),
                 blips=tuple(blip for blip in blips if scope in blip.tables),
             )

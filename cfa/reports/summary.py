@@ -16,9 +16,10 @@ from cfa.reports.period import Period
 from cfa.reports.sla import PROCESSED, verdict_from_counts
 from cfa.reports.strip import merge_runs
 from cfa.statistics.objective import budget_remaining
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, service_of
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.totals import Totals
 
 BUDGET_SECONDS = 30 * 86400

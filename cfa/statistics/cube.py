@@ -21,9 +21,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import MAX_NODES
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.subject import is_check, service_of
 from fivenines_core.wire.observation import Connection, Observation, OperationClass
-from fivenines_core.wire.series import Series, service_of
+from fivenines_core.wire.series import Series
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX
 
 SIDES = ("read", "write")

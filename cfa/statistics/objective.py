@@ -12,6 +12,7 @@ from math import exp, lgamma, log, log1p, nan
 
 from cfa.config.policy import MIN_CELL_ATTEMPTS, VERDICT_ALPHA
 from cfa.statistics.beta import quantile
+from fivenines_core.model.subject import owner_of
 
 
 class Verdict(StrEnum):
@@ -42,7 +43,7 @@ class Objective:
         """
         if table is None:
             return 1.0 - self.default
-        return 1.0 - self.tables.get(table, self.tables.get(table.partition("/")[0], self.default))
+        return 1.0 - self.tables.get(table, self.tables.get(owner_of(table), self.default))
 
 
 def availability(good: int, bad: int) -> float | None:

@@ -11,10 +11,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from collector.ledger.columns import EXCLUDED, RECUSED, Table, sum_tables
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Level, Vantage
-from fivenines_core.wire.series import Reading, Series, service_of
+from fivenines_core.wire.series import Reading, Series
 
 WHERE: tuple[str, ...] = ("vantage", "zone", "endpoint", "host", "table", "operation", "service")
 """The dimensions that an exclusion may be limited to."""

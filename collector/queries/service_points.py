@@ -13,9 +13,9 @@ import numpy as np
 
 from collector.ledger.columns import sum_tables
 from collector.queries.ledger import LedgerReader
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import BUCKETS, OUTCOMES
 from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import service_of
 from fivenines_core.wire.service_points import SOURCES, STORE, Point
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 

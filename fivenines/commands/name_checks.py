@@ -23,8 +23,8 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable,
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient
 from fivenines.commands.options import fail
 from fivenines.config import Config
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import OperationClass, Vantage
-from fivenines_core.wire.series import service_of
 
 AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
 

@@ -43,7 +43,7 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
         )
     hosts = len(canary.zones) * canary.hosts_per_zone
     services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
-    return Inventory(services, _default_remind_seconds(cfa))
+    return Inventory(services, _default_remind_seconds(cfa), canary.zones)
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
@@ -51,7 +51,7 @@ def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
     services = {
         name: _service(name, old.checks, old.probes_per_second, cfa) for name, old in inventory.services.items()
     }
-    return Inventory(services, _default_remind_seconds(cfa))
+    return Inventory(services, _default_remind_seconds(cfa), inventory.locations)
 
 
 def _default_remind_seconds(cfa: CfaConfig) -> float:

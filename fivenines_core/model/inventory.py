@@ -52,10 +52,11 @@ class MonitoredService:
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """All monitored services by name, and the reminder interval for pages about anything else."""
+    """All monitored services by name, the reminder interval for pages about anything else, and the locations."""
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
     remind_seconds: float = DEFAULT_REMIND_SECONDS
+    locations: tuple[str, ...] = ()
 
     def remind_seconds_of(self, name: str) -> float:
         """Return the time between repeats of an unacknowledged page about a service, or 0 for none."""

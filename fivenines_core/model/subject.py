@@ -29,6 +29,21 @@ def is_check(operation: str) -> bool:
     return operation == OperationClass.CHECK
 
 
+def service_of(table: str, operation: str) -> str | None:
+    """Return the service that the ``table`` dimension names, or None if it names an ordinary database table.
+
+    Counts of other services reuse the ``table`` dimension. The service ``shop`` appears as ``shop`` in its checks, and
+    as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name.
+    """
+    name, slash, _ = table.partition("/")
+    return name if name and (slash or is_check(operation)) else None
+
+
+def owner_of(table: str) -> str:
+    """Return the service of a name such as ``shop/checkout``, and any other name as it is."""
+    return table.partition("/")[0]
+
+
 def subject_of(series: Series) -> Subject | None:
     """Return the subject of a canary's series, or None if the series is not about a check."""
     if not is_check(series.operation):

@@ -15,16 +15,6 @@ DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_b
 """A storage node's gauges of data durability. Of several samples in one scrape, the worst (highest) is used."""
 
 
-def service_of(table: str, operation: str) -> str | None:
-    """Return the service that the ``table`` dimension names, or None if it names an ordinary database table.
-
-    Counts of other services reuse the ``table`` dimension. The service ``shop`` appears as ``shop`` in its checks, and
-    as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name.
-    """
-    name, slash, _ = table.partition("/")
-    return name if name and (slash or operation == OperationClass.CHECK) else None
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Series:
     """The dimensions of a count. ``None`` means that the observer could not know.

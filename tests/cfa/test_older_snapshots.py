@@ -12,6 +12,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.engine.evaluator import Evaluator
+from tests.cfa.checks.story import Story
 from tests.cfa.services import feed
 from tests.cfa.test_durability import told
 from tests.cfa.test_finding import calls
@@ -145,6 +146,17 @@ def test_an_acknowledged_incident_of_several_services_goes_on_in_the_detector_fo
     (end,) = [event for event in events if event.notify]
     assert (end.notify, end.incident.id, end.incident.acknowledged_by) == ("resolve", incident.id, "ada")
     assert START + 70 <= end.at <= START + 73
+
+
+def test_two_incidents_of_one_service_both_stay_open_until_it_recovers():
+    """Version 10 had one for each of the checks a and b, which began to fail at different times."""
+    story = Story({"shop": {"checks": [{"name": name, "url": f"http://x.example/{name}"} for name in "abcdef"]}})
+    story.evaluator = Evaluator.restore(story.config.cfa, zlib.decompress((SNAPSHOTS / "two_checks.10").read_bytes()))
+    story.second = 170
+    story.run(70, lambda probe: probe.check in ("a", "b"))
+    assert (story.sent, [incident.state for incident in story.evaluator.incidents()]) == ([], ["open", "open"])
+    story.run(12)
+    assert story.messages() == [("resolve", 250), ("resolve", 250)]
 
 
 def goes_on(story, version, at, known, rest):

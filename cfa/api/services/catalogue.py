@@ -16,8 +16,7 @@ from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
-from fivenines_core.model.subject import is_check
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import is_check, service_of
 
 
 class ServiceCatalogue:

@@ -15,9 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, service_of
+from fivenines_core.wire.series import FeedEntry, Reading
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
 
 SLOT_SECONDS = 5

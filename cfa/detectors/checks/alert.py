@@ -115,8 +115,9 @@ class Alert(msgspec.Struct, kw_only=True):
     """One problem of one service.
 
     ``targets`` are those that have failed and not yet recovered, and ``scope`` names the narrowest thing that holds
-    them. ``is_failing`` is false while the alert only waits for its recovery to last. ``down_seconds`` is the length of
-    the current unbroken outage. ``is_partial`` marks an outage alert that fired because a part of the probes failed.
+    them. ``is_failing`` is false while the alert only waits for its recovery to last. ``down_seconds`` is for how long
+    it has failed without ten healthy seconds, from ``unbroken_since`` on. ``partial_at`` is the latest time at which
+    the rule for partial failures was met, or 0.
 
     ``incident_id`` is set once the alert belongs to an incident. ``is_return`` marks an outage that came back soon
     after it was resolved and has not paged again. ``ended_at`` is the time from which the service was up again, and
@@ -134,7 +135,8 @@ class Alert(msgspec.Struct, kw_only=True):
     scope: dict[str, str] = {}
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
     is_failing: bool = True
-    is_partial: bool = False
+    partial_at: float = 0.0
+    unbroken_since: float | None = None
     down_seconds: float = 0.0
     recovery_seconds: float = RECOVERY_SECONDS
     incident_id: str | None = None
@@ -148,6 +150,11 @@ class Alert(msgspec.Struct, kw_only=True):
     def key(self) -> str:
         """The name of the alert among those of its service."""
         return alert_key(self.kind, self.location)
+
+    def record_failing(self, since: float, until: float) -> None:
+        """Record a time in which the service was down, or failed a part of its probes."""
+        self.unbroken_since = self.unbroken_since or since
+        self.is_failing, self.down_seconds = True, max(self.down_seconds, until - self.unbroken_since)
 
     def signal(self, signal: Signal) -> None:
         """Move to the next state."""

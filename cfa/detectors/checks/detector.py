@@ -44,7 +44,8 @@ class CheckDetector:
         self._inventory = config.inventory
         self._objective = Objective(config.objectives.default, config.objectives.tables)
         false_pages = config.false_pages_each / max(1, len(config.inventory.services))
-        self._environment = Environment(false_pages, config.removed, burn_severity)
+        owners = {check: name for name, service in config.inventory.services.items() for check in service.checks}
+        self._environment = Environment(false_pages, config.removed, burn_severity, owners, config.inventory.locations)
         self.groups = IncidentGroups(
             config.inventory, triage, IncidentWriter(config.region, config.inventory, self._objective)
         )
@@ -126,14 +127,12 @@ class CheckDetector:
         alerts = [alert for alert in self._alerts() if alert.incident_id == incident_id]
         for alert in alerts:
             self._monitors[alert.service].close(alert, reason, at)
-        return self._group(at) if alerts else []
+        return self._group(at) if alerts else self.groups.resolve(incident_id, reason, at)
 
     def adopt(self, incident: Incident, alerts: list[Alert], at: float) -> Incident:
         """Take over an open incident and its alerts from an older snapshot, and return the incident."""
-        for alert in alerts:
-            self._active[alert.service] = self.monitor(alert.service)
-            self._active[alert.service].adopt(alert)
-        return self.groups.adopt(incident, alerts, at)
+        self._active |= {alert.service: self.monitor(alert.service) for alert in alerts}
+        return self.groups.adopt(incident, [self._active[alert.service].adopt(alert) for alert in alerts], at)
 
     def status(self, service: str, at: float) -> ServiceStatus | None:
         """Return a service's state by its checks, or None if none of them has a result."""

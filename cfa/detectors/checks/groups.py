@@ -30,6 +30,8 @@ from fivenines_core.model.inventory import Inventory
 
 SAME_TIME_SECONDS = 10.0
 UPDATE_SECONDS = 60.0
+MAX_TIMELINE_ENTRIES = 200
+"""Routine updates beyond this many are still sent, but no longer recorded in the timeline."""
 RETURN_SECONDS = 1_800.0
 """An outage that fires again within this time of its end continues the same incident."""
 RETURN_PAGE_SECONDS, RETURN_RECOVERY_SECONDS = 120.0, 600.0
@@ -39,13 +41,15 @@ class Group(msgspec.Struct):
     """An open incident and what its recipients know.
 
     ``ended`` holds its alerts that are over. ``announced`` holds the service, check and address of each failing target as of the latest message, which
-    was sent at ``notified_at``.
+    was sent at ``notified_at``. ``follows`` is set after an upgrade, if one service had several
+    incidents: it names the one that has the service's alert now, and this one ends with it.
     """
 
     incident: Incident
     notified_at: float
     announced: list[tuple[str, str, str]] = []
     ended: list[Alert] = []
+    follows: str = ""
 
 
 class GroupsState(msgspec.Struct):
@@ -195,7 +199,7 @@ class IncidentGroups:
     def _follow(self, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
         """Return the event that an open incident's alerts call for, if any."""
         if not alerts:
-            return [self._close(group, at)]
+            return [] if group.follows in self.state.open else [self._close(group, at, self._end_reason(group))]
         known = {part.service: part for part in group.incident.affected}
         current = [affected_service(alert) for alert in alerts]
         if reason := _reason_to_page(group.incident, alerts):
@@ -232,6 +236,8 @@ class IncidentGroups:
     ) -> IncidentEvent:
         incident = self._described(group, alerts)
         event = append_event(incident, "paged" if pages else "updated", at, reason, "trigger" if pages else "update")
+        if reason == "changed" and len(incident.timeline) >= MAX_TIMELINE_ENTRIES:
+            event = replace(event, incident=incident)
         group.incident = event.incident
         if reason != ALREADY_NAMED:
             group.notified_at, group.announced = at, _failing_targets(alerts)
@@ -265,9 +271,17 @@ class IncidentGroups:
         self.state.closed[event.incident.id] = event.incident
         return [event]
 
-    def _close(self, group: Group, at: float) -> IncidentEvent:
+    def _end_reason(self, group: Group) -> str:
         reasons = [alert.end_reason for alert in group.ended if alert.end_reason not in (RECOVERED, BLIP, LEARNED_LATE)]
-        event = close_incident(self._described(group, []), at, reasons[-1] if reasons else RECOVERED)
+        followed = self.state.closed.get(group.follows)
+        return reasons[-1] if reasons else (followed and followed.closed_reason) or RECOVERED
+
+    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
+        """Close an incident that has no alert of its own, for an operator."""
+        return [self._close(self.state.open[incident_id], at, reason)] if incident_id in self.state.open else []
+
+    def _close(self, group: Group, at: float, reason: str) -> IncidentEvent:
+        event = close_incident(self._described(group, []), at, reason)
         del self.state.open[event.incident.id]
         self.state.closed[event.incident.id] = event.incident
         return event
@@ -279,8 +293,15 @@ class IncidentGroups:
             services=tuple(alert.service for alert in alerts),
             affected=tuple(map(affected_service, alerts)),
         )
-        group = self.state.open[incident.id] = Group(adopted, at, _failing_targets(alerts))
-        _add_members(group, alerts, {})
+        own = [alert for alert in alerts if alert.incident_id is None]
+        group = self.state.open[incident.id] = Group(adopted, at, _failing_targets(own))
+        for alert in alerts:
+            if other := self.state.open.get(alert.incident_id or ""):
+                group.follows, other.announced = (
+                    other.incident.id,
+                    sorted({*other.announced, *_failing_targets([alert])}),
+                )
+        _add_members(group, own, {})
         return adopted
 
 

@@ -5,7 +5,7 @@ from evidence, between the starts of failed probes, and never from the mere pass
 operator or the removal of a check ends an alert. ``docs/guide/alerts.md`` has the rules.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
 import msgspec
@@ -45,12 +45,15 @@ class Environment:
 
     ``false_pages_per_year`` is one service's allowance for the chronic test. ``removed`` maps ``endpoint=CHECK`` to the
     time of its removal. ``burn_severity`` returns the severity of the optional burn-rate rules that a service meets.
+    ``owners`` maps each configured check to its service, and ``locations`` are the configured ones, if known.
     ``watched_since`` is the end of the latest gap in the feed.
     """
 
     false_pages_per_year: float
     removed: Mapping[str, float] = field(default_factory=dict)
     burn_severity: Callable[[str], Severity | None] = lambda _: None
+    owners: Mapping[str, str] = field(default_factory=dict)
+    locations: Collection[str] = ()
     watched_since: float = 0.0
 
     def is_removed(self, check: str, last_at: float) -> bool:
@@ -203,28 +206,30 @@ class ServiceMonitor:
         outage = self._alert("outage", max(start, target.down_from))
         self._add_target(outage, key)
         outage.signal(Signal.DOWN)
-        outage.is_failing, outage.down_seconds, self.state.isolated = True, end - start, None
+        outage.record_failing(start, end)
+        self.state.isolated = None
         is_current = outage.state is AlertState.PENDING and self._is_current(key[0], target.down_until, now)
         if is_current and history.downtime(now) >= self.wait(now)[0]:
             self._fire(outage, "down")
 
     def _check_partial_failure(self, failure: Failure, target: Target, now: float) -> None:
-        state, at = self.state, failure.example.at
-        outage = state.alerts.get("outage")
-        if outage is None or outage.state is not AlertState.FIRING:
-            state.recent_results.setdefault(failure.location, RecentResults()).add(at, 0, 1)
-            span = self._span_seconds(now)
-            starts = [
-                since for recent in state.recent_results.values() if (since := recent.partial_failure_since(at, span))
-            ]
-            if len(starts) < locations_needed(target.voters, self.service.quorum):
-                return
+        """Fire if enough locations see a part of the probes fail. If the alert fires already, add the target to it."""
+        state, at, span = self.state, failure.example.at, self._span_seconds(now)
+        is_firing = (known := state.alerts.get("outage")) is not None and known.state is AlertState.FIRING
+        if is_firing and target.is_down:
+            return
+        state.recent_results.setdefault(failure.location, RecentResults()).add(at, 0, 1)
+        starts = [
+            since for recent in state.recent_results.values() if (since := recent.partial_failure_since(at, span))
+        ]
+        if len(starts) >= locations_needed(target.voters, self.service.quorum):
             outage = self._alert("outage", min(starts))
-            outage.is_partial, outage.recovery_seconds = True, max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * span)
+            outage.partial_at = at
+            outage.recovery_seconds = max(outage.recovery_seconds, MIN_PARTIAL_RECOVERY_SECONDS, SPANS * span)
+            outage.record_failing(min(starts), at)
             self._add_target(outage, failure.target)
-            self._fire(outage, "partial_failure")
-        elif outage.is_partial and target.up_since is None:
-            self._add_target(outage, failure.target)
+            if not is_firing:
+                self._fire(outage, "partial_failure")
 
     def _span_seconds(self, now: float) -> float:
         """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval."""
@@ -233,7 +238,7 @@ class ServiceMonitor:
 
     def _check_outage_over(self, outage: Alert, now: float) -> None:
         targets = {key: target for key in outage.targets if (target := self.results.get(key))}
-        is_partial_now = outage.is_partial and now - outage.counts.last_failure_at < outage.recovery_seconds / SPANS
+        is_partial_now = now - outage.partial_at < SPANS * self._span_seconds(now)
         outage.is_failing = is_partial_now or any(target.is_down for target in targets.values())
         if outage.is_failing:
             if outage.state is AlertState.FIRING:
@@ -241,8 +246,9 @@ class ServiceMonitor:
                     outage, [key for key, target in targets.items() if not _has_recovered(target, outage, now)]
                 )
             return
-        outage.down_seconds = 0.0
         up_since = max((target.up_since or 0.0 for target in targets.values()), default=0.0) or now
+        if now - up_since >= RECOVERY_SECONDS and all(target.up_since for target in targets.values()):
+            outage.unbroken_since, outage.down_seconds = None, 0.0
         if outage.state is AlertState.PENDING:
             was_long = self.state.history.latest_downtime >= self.wait(now)[0]
             seen_until = outage.counts.last_failure_at + self.results.timing(outage.targets[0][0]).unknown_seconds
@@ -280,7 +286,9 @@ class ServiceMonitor:
         votes = [vote for target in targets if (vote := target.votes.get(alert.location))]
         alert.is_failing = not all(vote.is_up for vote in votes)
         up_since = max((vote.up_since for vote in votes), default=now)
-        if alert.state is AlertState.PENDING:
+        if not votes:
+            self.close(alert, NO_LONGER_WATCHED, now)
+        elif alert.state is AlertState.PENDING:
             if not alert.is_failing or any(target.is_down for target in targets):
                 self._end(alert, Signal.UP, up_since, RECOVERED, now)
         elif not alert.is_failing and now - up_since >= alert.recovery_seconds:
@@ -334,7 +342,8 @@ class ServiceMonitor:
                 self._end(alert, Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED, now)
         if (failure := state.isolated) and now - failure.example.at > self._seconds_to_confirm(failure, now):
             state.isolated = None
-            self._count_isolated(failure)
+            if self.results.get(failure.target):
+                self._count_isolated(failure)
         oldest = (
             now
             - SPANS * self._span_seconds(now)
@@ -360,18 +369,32 @@ class ServiceMonitor:
             self._forget_if_gone(key, now)
 
     def _forget_if_gone(self, key: TargetKey, now: float) -> None:
-        target = self.results.get(key)
+        """Forget the votes of removed locations, and the target itself if it was removed or its address has retired."""
+        target, locations = self.results.get(key), self._environment.locations
         if target is None:
             return
-        removed_at = self._environment.removed.get(f"endpoint={key[0]}", now)
-        is_removed = self._environment.is_removed(key[0], target.last_at) and now >= removed_at + IN_FLIGHT_SECONDS
+        oldest = now - self.results.timing(key[0]).unknown_seconds
+        for location in [
+            name for name, vote in target.votes.items() if locations and name not in locations and vote.last_at < oldest
+        ]:
+            del target.votes[location]
+        is_removed = self._is_removed(key[0], target.last_at, now)
         if is_removed or self.results.is_retired(key, now):
             self.results.drop(key)
             self._suspects.pop(key, None)
             for alert in [alert for alert in self.state.alerts.values() if key in alert.targets]:
                 alert.targets.remove(key)
                 if not alert.targets:
-                    self.close(alert, NO_LONGER_WATCHED, now)
+                    self.close(alert, NO_LONGER_WATCHED if is_removed else RECOVERED, now)
+
+    def _is_removed(self, check: str, last_at: float, now: float) -> bool:
+        """Return whether a check was removed or moved to another service, and its results have stopped."""
+        environment, name = self._environment, self.service.name
+        removed_at = environment.removed.get(f"endpoint={check}")
+        if removed_at is not None and last_at < removed_at + IN_FLIGHT_SECONDS <= now:
+            return True
+        is_elsewhere = removed_at is not None or environment.owners.get(check, name) != name
+        return is_elsewhere and now - last_at > self.results.timing(check).unknown_seconds
 
     def distrust(self, host: str) -> None:
         """Forget the results of a canary host that is no longer trusted. An open alert still needs a good result."""
@@ -397,10 +420,12 @@ class ServiceMonitor:
                     alert.counts.add_failure(failure)
         return alert
 
-    def adopt(self, alert: Alert) -> None:
-        """Take over an alert from an older snapshot. Its targets must already have their results."""
-        self.state.alerts[alert.key] = alert
+    def adopt(self, alert: Alert) -> Alert:
+        """Take over an alert from an older snapshot, and return it, or the open one that it was merged into."""
+        kept = self.state.alerts.setdefault(alert.key, alert)
+        kept.targets += [key for key in alert.targets if key not in kept.targets]
         self._suspects |= {key: target for key in alert.targets if (target := self.results.get(key))}
+        return kept
 
     def _add_target(self, alert: Alert, key: TargetKey) -> None:
         if key not in alert.targets:
@@ -443,7 +468,7 @@ class ServiceMonitor:
             self.update_scope(outage)
             self._apply_burn_rates(outage.targets[0])
         if history.add_outage(
-            outage.started_at, up_since, is_blip=outage.end_reason == BLIP, is_partial=outage.is_partial
+            outage.started_at, up_since, is_blip=outage.end_reason == BLIP, is_partial=bool(outage.partial_at)
         ):
             (before, _), (after, _) = self.wait(now), page_after(self.service, had_short_outage=True)
             if after != before:

@@ -128,9 +128,10 @@ class Target(msgspec.Struct, array_like=True):
             if end > start:
                 self.is_down, self.down_from, self.down_until = True, start, end
         elif up and len(up) > len(votes) - needed:
-            # Only a location that saw the outage can show that it is over.
+            # Only a location that saw the outage can show that it is over, unless all of those were removed.
             recovered = [vote.up_since for vote in up if vote.failed_at >= self.down_from]
-            if recovered or not self.is_down:
+            is_witnessed = any(vote.failed_at >= self.down_from for vote in self.votes.values())
+            if recovered or not (self.is_down and is_witnessed):
                 enough_since = sorted(vote.up_since for vote in up)[len(votes) - needed]
                 self.is_down, self.up_since = False, max(enough_since, min(recovered, default=0.0))
 

@@ -27,8 +27,8 @@ from cfa.incidents.incident import (
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import jeffreys_interval
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import service_of
 
 VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
 

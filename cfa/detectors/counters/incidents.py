@@ -53,7 +53,7 @@ from cfa.incidents.incident import Incident, IncidentEvent, Severity
 from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, append_event, apply_detection, with_details
 from cfa.statistics.objective import Verdict, jeffreys_interval, verdict
 from cfa.statistics.set_back import shift_timestamps
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import service_of
 
 SCOPE_KINDS = ("table", "group", "tables", "service")
 """The kinds of scope, from narrowest to widest. ``tables`` means many tables that have no group in common."""

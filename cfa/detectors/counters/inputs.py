@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import msgspec
 
 from cfa.incidents.incident import Incident
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import service_of
 
 MAX_LEAD_SECONDS = 30.0
 """The longest time by which table failures may appear to start before their cause.

@@ -34,8 +34,9 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
 from cfa.statistics.windows import sum_by_kind
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Level, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, Series, service_of
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 MAX_SUBJECTS = 4_000
 """The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""

@@ -12,6 +12,7 @@ from cfa.detectors.counters.describe import AlertContext
 from cfa.detectors.counters.request_failures import ONE_CUSTOMER_ALONE, RequestFailureDetector
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
 
 
@@ -30,7 +31,7 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def _limit(self, table: str) -> float | None:
         """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
-        objective = self._slow.get(table) or self._slow.get(table.partition("/")[0])
+        objective = self._slow.get(table) or self._slow.get(owner_of(table))
         return None if objective is None else objective.limit_ms
 
     def ingest(self, entry: FeedEntry) -> None:

@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.column_batch import Frame, FrameError, Names, Texts
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
-from fivenines_core.wire.series import service_of
 
 VANTAGES: tuple[Vantage, ...] = (Vantage.CUSTOMER, Vantage.SERVER)
 NO_ROW = -1

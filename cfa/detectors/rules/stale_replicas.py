@@ -7,8 +7,9 @@ page, because the local region still serves its customers.
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
 from cfa.incidents.lifecycle import IncidentDetails
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Level, Outcome
-from fivenines_core.wire.series import FeedEntry, service_of
+from fivenines_core.wire.series import FeedEntry
 
 FRESH_SECONDS = 6.0
 """A success at least this long after the last warning clears that warning.

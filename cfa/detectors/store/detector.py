@@ -52,7 +52,7 @@ from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reo
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, scope_of
 from cfa.statistics.impact import SeverityDecision, SeverityInputs, decide_severity, time_failing
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import service_of
 
 RESCOPE_NATS = 5.0
 RESCOPE_NATS_LATER = 15.0

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Mapping
 from cfa.incidents.headline import describe_request, describe_response
 from cfa.incidents.incident import FailureExample
 from cfa.statistics.cube import AttemptPath
-from fivenines_core.wire.series import service_of
+from fivenines_core.model.subject import service_of
 
 
 def services_of(paths: Iterable[AttemptPath]) -> frozenset[str]:

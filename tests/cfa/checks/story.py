@@ -121,13 +121,13 @@ class Story:
             self.evaluator.act(RecordedAction(number=number, after=self._cursor, at=START + self.second, action=action))
         )
 
-    def maintain(self, pattern: str, seconds: int) -> None:
-        """Start a maintenance window for the services that match."""
+    def maintain(self, pattern: str, seconds: int, key: str = "service") -> None:
+        """Start a maintenance window for what matches."""
         now = START + self.second
         window = Mute(
             id=f"m-{self.second}",
             kind="maintenance",
-            scope={"service": pattern},
+            scope={key: pattern},
             starts_at=now,
             ends_at=now + seconds,
             author="ada",

@@ -216,3 +216,69 @@ def test_optional_burn_rate_rules_apply_to_checks():
     story.run(10, SHOP)
     story.run(2)
     assert [(sent.notify, sent.reason) for sent in story.sent] == [("trigger", "burn_rate")]
+
+
+def test_an_old_acknowledgement_does_not_cover_a_return_during_maintenance():
+    story = paged()
+    story.act("acknowledge", story.sent[0].incident.id)
+    story.run(30)
+    story.maintain("shop", 150)
+    story.run(160, SHOP)
+    assert story.messages()[-1] == ("trigger", 196)
+
+
+@pytest.mark.parametrize("good_one_in", [2, 10])
+def test_a_return_that_fails_only_partly_pages_after_two_minutes(good_one_in):
+    story = paged()
+    story.run(30)
+    story.run(140, lambda probe: probe.second % good_one_in != 0)
+    assert story.kinds() == ["trigger", "resolve", "update", "trigger"]
+
+
+def test_a_silenced_check_does_not_hide_the_partial_failure_of_another():
+    story = Story({"shop": {"checks": ["http://shop.example/a", "http://shop.example/b"]}})
+    story.maintain("shop-a", 900, key="endpoint")
+    story.run(20, lambda probe: probe.check == "shop-a")
+    story.run(30, lambda probe: probe.check == "shop-a" or probe.second == 25)
+    assert story.sent == []
+    story.run(15, lambda probe: probe.check == "shop-a" or probe.second % 2 == 0)
+    assert (story.kinds().count("trigger"), story.sent[0].incident.checks) == (1, ("shop-a", "shop-b"))
+
+
+def test_one_failing_location_does_not_keep_a_partial_failure_open():
+    story = Story({"shop": {}}, locations=THREE)
+    story.run(20, lambda probe: probe.second % 2 == 0)
+    story.run(75, lambda probe: probe.location == "az3")
+    assert story.kinds() == ["trigger", "ticket", "resolve"]
+
+
+def test_a_page_ends_with_good_results_from_a_renamed_location():
+    story = paged()
+    story.locations = ("eu",)
+    story.restart({"shop": {}})
+    story.run(20)
+    assert story.kinds() == ["trigger", "resolve"]
+
+
+def test_the_ticket_of_a_removed_location_closes():
+    story = Story({"shop": {}}, locations=THREE)
+    story.run(35, lambda probe: probe.location == "az3")
+    story.locations = THREE[:2]
+    story.restart({"shop": {}})
+    story.run(12)
+    assert story.sent[-1].incident.closed_reason == "no_longer_watched"
+
+
+@pytest.mark.parametrize(
+    ("services", "removed"),
+    [
+        ({"store": {"checks": [{"name": "shop", "url": "http://shop.example/"}]}}, {}),
+        ({"blog": {}}, {"endpoint=shop": START}),
+    ],
+    ids=["moved to another service", "probed after its removal"],
+)
+def test_a_check_that_has_left_its_service_closes_once_its_results_stop(services, removed):
+    story = paged()
+    story.restart(services, cfa={"removed": removed})
+    story.run(260, step=4)
+    assert (story.kinds(), story.sent[-1].incident.closed_reason) == (["trigger", "resolve"], "no_longer_watched")

@@ -138,3 +138,12 @@ def test_a_failure_from_within_the_window_does_not_page_at_its_end():
     story.maintain("shop", 50)
     story.run(80, lambda probe: probe.second < 45)
     assert story.kinds() == []
+
+
+def test_a_service_that_became_due_during_its_maintenance_pages_its_team_afterwards():
+    story = Story({"blog": team("blog"), "shop": {"page_after": "1m", **team("shop")}})
+    story.run(10, down("blog", "shop"))
+    story.act("acknowledge", story.sent[0].incident.id)
+    story.maintain("shop", 80)
+    story.run(90, down("shop"))
+    assert story.messages("shop-webhook") == [("trigger", 91)]
