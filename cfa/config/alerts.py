@@ -6,7 +6,7 @@ from cfa.config.destinations import Frozen
 
 
 class AlertSettings(Frozen):
-    """When a service pages, and how often the page is repeated."""
+    """The delay before a service pages, and the interval between reminders."""
 
     page_after_seconds: float | None = Field(
         None,

@@ -111,8 +111,8 @@ class Planner:
     def plan(self, event: IncidentEvent) -> tuple[Notification, ...]:
         """Return the notifications for one event, one per destination."""
         kind, incident = _notification_kind(event), event.incident
-        is_silent = incident.muted_by or incident.severity == "page"
-        if kind is None or (kind == "ticket" and is_silent and incident.id not in self._notified):
+        opens_no_ticket = incident.muted_by or incident.severity == "page"
+        if kind is None or (kind == "ticket" and opens_no_ticket and incident.id not in self._notified):
             return ()
         return self._build_notifications(event, kind)
 
@@ -126,9 +126,8 @@ class Planner:
                 self._labels.pop(name, None)
                 self._titles.pop(name, None)
             self._notified.pop(oldest, None)
-        counts.update(
-            {kind, "ticket"} if kind == "resolve" else {kind}
-        )  # destinations that got a ticket learn of the end through another ticket
+        # Destinations that got a ticket learn of the end through another ticket.
+        counts.update({kind, "ticket"} if kind == "resolve" else {kind})
         return tuple(
             self._with_original_labels(event, destination_kind, counts[destination_kind], destination)
             for destination, destination_kind in self._choose_recipients(incident, kind)
@@ -138,8 +137,8 @@ class Planner:
     def _needs_update(self, event: IncidentEvent, destination: str) -> bool:
         """Return whether an update tells a destination something, and would not wake anyone by mistake.
 
-        A destination that repeats pages by itself needs no reminder. It also takes any alert after a resolve as a new
-        page, so it learns of a return only when that pages.
+        PagerDuty and Alertmanager repeat pages themselves, so they get no reminders. They also treat any alert after a
+        resolve as a new page. When an outage returns, they are therefore notified only once it pages again.
         """
         is_quiet = event.reason == REMINDER or event.incident.paged_at is None
         return event.reason != ALREADY_NAMED and not (is_quiet and destination in self._routes.repeating)
@@ -185,7 +184,7 @@ class Planner:
         return list(recipients.items())
 
     def snapshot(self) -> bytes:
-        """Serialise the state for :meth:`restore`. It belongs to the same cursor as the evaluator's snapshot."""
+        """Serialise the state for :meth:`restore`. Store it together with the evaluator's snapshot."""
         counts = {incident: dict(numbers) for incident, numbers in self._counts.items()}
         return msgspec.msgpack.encode(_PlannerState(counts, self._labels, self._notified, self._titles))
 

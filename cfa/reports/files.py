@@ -35,7 +35,7 @@ async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None =
             body = await response.read()
     except (aiohttp.ClientError, OSError, TimeoutError) as error:
         raise ReportUnavailable(
-            f"no alarm engine at {cfa_url} ({error or 'no answer'}): start it with `fivenines up` or `fivenines cfa run`, set"
+            f"no alarm engine at {cfa_url} ({str(error) or 'no answer'}): start it with `fivenines up` or `fivenines cfa run`, set"
             " cfa.host and cfa.port, or read the ledger's files with --history"
         ) from error
     if response.status != 200:

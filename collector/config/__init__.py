@@ -109,8 +109,7 @@ class CollectorConfig(BaseModel):
     late_seconds: float = Field(
         7 * 86400.0,
         gt=0,
-        description="Results older than this are rejected. A canary's spool, its buffer of undelivered results, "
-        "normally fills up before any result gets this old.",
+        description="Results that arrive later than this are rejected.",
     )
     failure_retention_seconds: float = Field(
         30 * 86400.0,

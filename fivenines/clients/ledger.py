@@ -53,7 +53,7 @@ class LedgerClient:
                 f"Cannot reach the collector at {self._url}. Start `fivenines collector run`."
             ) from error
         except (aiohttp.ClientError, TimeoutError) as error:
-            raise LedgerRequestFailed(f"{self._url}: {error or 'no answer'}") from error
+            raise LedgerRequestFailed(f"{self._url}: {str(error) or 'no answer'}") from error
         if response.status >= 300:
             raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

@@ -1,7 +1,7 @@
 """The expectations and measurements of a drill in which a whole region goes down and comes back (pure).
 
-A drill causes a fault on purpose and checks how the system responds. In this one, a second region must keep serving
-while the first is down. The drill also writes to the global table, a table that is replicated to all regions. After the
+A drill causes a fault on purpose and checks how the system responds. In this one, one region must keep serving
+while another is down. The drill also writes to the global table, a table that is replicated to all regions. After the
 failed region returns, every region must have every one of those writes.
 """
 
@@ -17,7 +17,7 @@ NEEDS_REGIONS = "it needs two regions: set cluster.regions: [east, west] and res
 
 
 class ExpectedRegionLoss(BaseModel):
-    """Time limits for the loss of a region. The rest of ``expect`` applies to the first region, which stays up."""
+    """Time limits for the loss of a region. The other limits in ``expect`` apply to the region that stays up."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

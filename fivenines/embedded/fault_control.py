@@ -124,7 +124,7 @@ class FaultControl:
                 if response.status >= 400:
                     raise FaultRefused(f"{process_name} refused the fault: {(await response.text())[:300]}")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            raise FaultRefused(f"{process_name} does not answer: {error or type(error).__name__}") from error
+            raise FaultRefused(f"{process_name} does not answer: {str(error) or type(error).__name__}") from error
 
     async def _withdraw_fault(self, process_name: str, fault_id: str) -> None:
         # Errors can be ignored: a process that is down has lost its faults anyway.

@@ -110,7 +110,7 @@ class Mitigations:
                 if response.status != 200:
                     raise MitigationRefused(f"the DNS server refused: {(await response.text())[:300]}")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            raise MitigationRefused(f"the DNS server does not answer: {error or type(error).__name__}") from error
+            raise MitigationRefused(f"the DNS server does not answer: {str(error) or type(error).__name__}") from error
 
     def view(self) -> dict[str, Any]:
         """Return the withdrawn routers, by mitigation key."""

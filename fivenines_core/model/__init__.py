@@ -1,1 +1,1 @@
-"""What is monitored: services, their checks, and the subjects that results are about."""
+"""The model of monitored services, their checks, and the subjects of probe results."""

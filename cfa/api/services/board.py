@@ -7,6 +7,10 @@ their detector (:mod:`cfa.detectors.checks`).
 There may be thousands of services, so the work is done on NumPy arrays. A service's ``number`` is its index in them, as
 assigned by :class:`cfa.api.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed
 together as one service, the "store".
+
+The API reports two error budgets. The *full* budget is the number of failed probes that the objective allows in 30 days
+at the configured rate. The *earned* budget is the allowed share of the requests counted so far; it stands in for the
+full budget where the rate is not known.
 """
 
 import fnmatch
@@ -58,16 +62,18 @@ class ServiceBoard:
         self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
         probed = _probe_counts(evaluator.statistics.windows.sums, catalogue)
         self._is_probed = probed[-1].any(axis=1)
-        self._counted = _counter_counts(evaluator.counters.counter_set, catalogue)
-        self.counts = np.where(self._is_probed[:, None], probed, self._counted)
+        self._request_counts = _counter_counts(evaluator.counters.counter_set, catalogue)
+        self.counts = np.where(self._is_probed[:, None], probed, self._request_counts)
         self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)
         services = [self._config.inventory.services.get(name) for name in self.names]
         self._budget_failures = self._is_probed * np.array(
             [service.budget_failures if service else 0.0 for service in services]
         )
-        self._checked = catalogue.checked | {n for n, service in enumerate(services) if service and service.checks}
+        self._with_checks = catalogue.checked | {n for n, service in enumerate(services) if service and service.checks}
         self._statuses = {
-            number: status for number in self._checked if (status := evaluator.checks.status(self.names[number], at))
+            number: status
+            for number in self._with_checks
+            if (status := evaluator.checks.status(self.names[number], at))
         }
         self._canaries_report = at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS
         self._counters_report = at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
@@ -115,9 +121,9 @@ class ServiceBoard:
         An alert makes a service ``degraded`` here, and its incident's severity decides whether it is ``failing``.
         Counters without recent requests say nothing: the service may just be idle.
         """
-        recent = self._counted[0]
+        recent = self._request_counts[0]
         all_requests_fail = self._counters_report & (recent[:, BAD] > 0) & (recent[:, GOOD] == 0)
-        for number in self._checked:
+        for number in self._with_checks:
             status, state, since = self._statuses.get(number), OK, None
             if status is None:
                 state, since = UNKNOWN, self._since[number]
@@ -139,7 +145,7 @@ class ServiceBoard:
         for kind, _, name in (key.partition("=") for key in self._config.removed):
             if kind == "service" and name in numbers:
                 number = numbers[name]
-                is_counted = self._counters_report and self._counted[0, number].any()
+                is_counted = self._counters_report and self._request_counts[0, number].any()
                 if name not in self._config.services and not is_counted:
                     is_listed[number], self.state[number] = False, UNKNOWN
         is_listed[: len(self._config.services)] = True
@@ -157,7 +163,7 @@ class ServiceBoard:
         """Set a service's state from its open incidents.
 
         Muted incidents are ignored only during a maintenance window. A silence just stops notifications, so the service
-        still shows as failing. A grouped incident is not muted as a whole when only this service is in maintenance.
+        still shows as failing. A service in maintenance also ignores an incident that it shares with other services.
         """
         state, name, status = self.state[number], self.names[number], self._statuses.get(number)
         incidents = [
@@ -200,7 +206,7 @@ class ServiceBoard:
         good, bad = self.counts[-1, number].tolist()
         slow, is_pending = self._config.objectives.slow.get(name), status is not None and status.state == "pending"
         wait, wait_reason = self._page_after(number)
-        has_both = number in self._checked and self._is_probed[number] and self._counted[-1, number].any()
+        has_both = number in self._with_checks and self._is_probed[number] and self._request_counts[-1, number].any()
         return {
             "name": name,
             "kind": "store" if name == self._store_name else "service",
@@ -216,7 +222,7 @@ class ServiceBoard:
             "availability": availability(good, bad),
             **self._budget_fields(number),
             "slow_ms": slow and slow.limit_ms,
-            "counters": windows_view(self._counted[:, number])["30d"] if has_both else None,
+            "counters": windows_view(self._request_counts[:, number])["30d"] if has_both else None,
             "pending_seconds": status.down_seconds if status and is_pending else None,
             "page_after_seconds": wait,
             "page_after_reason": wait_reason,
