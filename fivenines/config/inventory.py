@@ -43,7 +43,7 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
         )
     hosts = len(canary.zones) * canary.hosts_per_zone
     services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
-    return Inventory(services, _default_remind_seconds(cfa), canary.zones)
+    return Inventory(services, _default_remind_seconds(cfa), canary.zones if services else ())
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:

@@ -52,7 +52,7 @@ class MonitoredService:
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """All monitored services by name, the reminder interval for pages about anything else, and the locations."""
+    """All monitored services by name, the locations that probe them, and the reminder interval for other pages."""
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
     remind_seconds: float = DEFAULT_REMIND_SECONDS
