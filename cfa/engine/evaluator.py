@@ -93,7 +93,7 @@ class Evaluator(EvaluatorState):
         Only the feed itself can show that the collector's clock was set back. An entry that is merely older than a
         timer or an operator's action has waited for the alarm engine, and moves nothing.
         """
-        at = feed_time(self.feed_at, received_at)
+        at = feed_time(self.feed_at, float(received_at))  # only floats are shifted when the clock is set back
         if at < self.feed_at:
             self._set_back(ceil(self.feed_at - at))
         elif self.canary_at is not None and self.at and at - self.at > BLIND_SECONDS:

@@ -9,6 +9,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.notification import REMINDER
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.world import START, World, router_errors
@@ -135,7 +136,9 @@ def test_a_table_that_is_seldom_asked_stays_down_until_it_is_well() -> None:
             is_due = entry.host.startswith("10.0.1.") and int(entry.received_at - START) % 1200 == 0
             yield replace(entry, readings=(sessions, failed)) if is_due else entry
 
-    assert [event.event for event in judged(seldom())] == ["opened", "paged"]
+    opened, paged, *later = judged(seldom())
+    assert (opened.event, paged.event) == ("opened", "paged")
+    assert {(event.event, event.reason) for event in later} == {("updated", REMINDER)}
 
 
 @pytest.mark.slow

@@ -121,17 +121,18 @@ class ServicesStack:
         return str(await self.wait_for(f"a {status} webhook with {labels}", incident))
 
 
-def _configuration(site: str, ports: dict[str, int]) -> dict[str, Any]:
-    def checks(service: str) -> list[dict[str, str]]:
+def _configuration(site: str, music_site: str, ports: dict[str, int]) -> dict[str, Any]:
+    def checks(service: str, url: str = site) -> list[dict[str, str]]:
         # The long timeout keeps a busy machine from failing the healthy services.
-        return [{"get": f"{site}/{service}", "every": "1s", "within": "30s"}]
+        return [{"get": f"{url}/{service}", "every": "1s", "within": "30s"}]
 
     counters = {"scrape": f"{site}/metrics", "total": "requests_total", "bad": 'code=~"5.."'}
     return {
         "state_dir": "state",
         "services": {
             "shop": {"checks": checks("shop"), "objective": "99.9 %"},
-            "music": {"checks": checks("music")},
+            # On a port of its own, or its outage would join the incident of the shop.
+            "music": {"checks": checks("music", music_site)},
             "books": {"checks": checks("books"), "slow": "5 s", "version_header": "X-Version", "counters": counters},
         },
         "notify": [{"webhook": f"{site}/webhook"}, {"alertmanager": f"{site}/alertmanager"}],
@@ -149,8 +150,12 @@ async def services_stack(folder: Path, at: float, failing: set[str]) -> AsyncIte
     site = Site(failing)
     ports = {name: free_port() for name in ("collector", "cfa", "console", "canary")}
     timeout = aiohttp.ClientTimeout(TIMEOUT_SECONDS)
-    async with serving(site.handle) as url, aiohttp.ClientSession(timeout=timeout) as session:
-        (folder / "fivenines.yaml").write_text(json.dumps(_configuration(url, ports)), encoding="utf-8")
+    async with (
+        serving(site.handle) as url,
+        serving(site.handle) as music_url,
+        aiohttp.ClientSession(timeout=timeout) as session,
+    ):
+        (folder / "fivenines.yaml").write_text(json.dumps(_configuration(url, music_url, ports)), encoding="utf-8")
         options: dict[str, Any] = {"cwd": folder, "env": environment_at(at)}
         with (folder / "up.log").open("a") as log:
             up = await asyncio.create_subprocess_exec(*COMMAND, "up", stdout=log, stderr=log, **options)
