@@ -105,7 +105,7 @@ class IncidentWriter:
             next_steps=(_next_step(subjects, cause),),
             affected=tuple(affected_service(alert, _how_it_fails([alert])) for alert in everything),
         )
-        if not alerts and all(alert.end_reason in (RECOVERED, BLIP, LEARNED_LATE) for alert in ended):
+        if not alerts:
             details["recovery"] = _recovery(ended)
         return details
 
@@ -231,11 +231,18 @@ def _next_step(alerts: Sequence[Alert], cause: Alert | None) -> str:
 
 
 def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:
+    """Return what was seen after the last failure. An alert that an operator closed may have no success to show."""
     successes = sum(alert.counts.successes_since for alert in alerts)
     return RecoveryEvidence(
         last_failure_at=max(alert.counts.last_failure_at for alert in alerts),
-        quiet_seconds=min(alert.recovery_seconds if alert.has_fired else 0.0 for alert in alerts),
+        quiet_seconds=min(_quiet_seconds(alert) for alert in alerts),
         successes=successes,
         hosts=tuple(sorted({host for alert in alerts for host in alert.counts.succeeding_hosts})),
         share_at_most=failure_ratio_upper_bound(successes),
     )
+
+
+def _quiet_seconds(alert: Alert) -> float:
+    if alert.has_fired and alert.end_reason == RECOVERED:
+        return alert.recovery_seconds
+    return max(0.0, (alert.ended_at or 0.0) - alert.counts.last_failure_at)

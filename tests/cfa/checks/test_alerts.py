@@ -107,6 +107,7 @@ def test_an_incident_resolved_by_hand_pages_again_if_the_service_stays_down():
     story.act("resolve", story.sent[0].incident.id)
     story.run(10, SHOP)
     assert story.messages() == [("trigger", 8), ("resolve", 15), ("trigger", 18)]
+    assert story.sent[1].incident.recovery.successes == 0  # the console then says that it may still fail
 
 
 def test_a_removed_service_is_closed_as_removed_and_is_not_healthy():
