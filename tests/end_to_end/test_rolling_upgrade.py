@@ -156,7 +156,7 @@ async def test_up_and_back_down_under_traffic(store, old):
         for zone, tree in [("az1", NEW), ("az2", NEW), ("az3", NEW), ("az3", old), ("az2", old)]:
             await store.replace(zone, tree)
         assert store.failed == []
-        refused = await store.request("az1", "TransactWriteItems", TRANSACTION)
+        refused = await store.ask("az1", "TransactWriteItems", TRANSACTION)
         assert "start or upgrade az2, az3" in refused.reason
 
         killed_at = await store.stop("az1", signal.SIGKILL)
@@ -167,7 +167,7 @@ async def test_up_and_back_down_under_traffic(store, old):
     print(f"{store.sent} requests; {len(store.failed)} failed, the last {last:.2f} s after the kill")
     assert last <= CONFIG.timing.lease_seconds
 
-    scan = await store.request("az1", "Scan", {"TableName": "orders", "ConsistentRead": True})
+    scan = await store.ask("az1", "Scan", {"TableName": "orders", "ConsistentRead": True})
     assert {item["pk"]["S"] for item in scan.body["Items"]} >= {key["pk"]["S"] for key in store.written}
     scrubs = [one for zone in store.zones for one in (await store.admin(zone, "POST", "/scrub"))["groups"].values()]
     assert scrubs
@@ -179,7 +179,7 @@ async def test_the_first_release_refuses_files_that_hold_a_transaction(store, ol
     """The first transaction marks the files of every zone, so an older version stops before it can harm them."""
     await asyncio.gather(*(store.start(zone, NEW) for zone in store.zones))
     async with asyncio.timeout(30):
-        while (await store.request("az1", "TransactWriteItems", TRANSACTION)).status != 200:
+        while (await store.ask("az1", "TransactWriteItems", TRANSACTION)).status != 200:
             await asyncio.sleep(0.2)
         await store.stop("az3")
         await store.launch("az3", old)
