@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from typing import Literal
 
 from cfa.detectors.checks.alert import MAX_EXAMPLES, Alert, AlertState
-from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED
+from cfa.detectors.checks.monitor import RECOVERED, RECOVERY_REASONS
 from cfa.detectors.store.finding import FailureBreakdown, classify_failure
 from cfa.detectors.store.recovery import failure_ratio_upper_bound
 from cfa.detectors.store.server_view import side_of
@@ -204,7 +204,7 @@ def _summary(title: str, subjects: Sequence[Alert], everything: Sequence[Alert],
     if first.ended_at is None:
         lead = f"{title}, {percent(evidence.share)} since {time_of_day(started_at)}"
     else:
-        outcome = "back" if first.end_reason in (RECOVERED, BLIP, LEARNED_LATE) else "closed"
+        outcome = "back" if first.end_reason in RECOVERY_REASONS else "closed"
         lead = f"{title}, {outcome} after {duration(max(alert.ended_at or 0.0 for alert in subjects) - started_at)}"
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
     clauses = [lead, f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}"]

@@ -13,7 +13,7 @@ import msgspec
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import RECOVERY_SECONDS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service
-from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED
+from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED, RECOVERY_REASONS
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
@@ -40,9 +40,9 @@ RETURN_PAGE_SECONDS, RETURN_RECOVERY_SECONDS = 120.0, 600.0
 class Group(msgspec.Struct):
     """An open incident and what its recipients know.
 
-    ``ended`` holds its alerts that are over. ``announced`` holds the service, check and address of each failing target as of the latest message, which
-    was sent at ``notified_at``. ``follows`` is set after an upgrade, if one service had several
-    incidents: it names the one that has the service's alert now, and this one ends with it.
+    ``ended`` holds its alerts that are over. ``announced`` holds the service, check and address of each failing
+    target as of the latest message, which was sent at ``notified_at``. ``follows`` is set after an upgrade, if one
+    service had several incidents: it names the one that has the service's alert now, and this one ends with it.
     """
 
     incident: Incident
@@ -272,7 +272,7 @@ class IncidentGroups:
         return [event]
 
     def _end_reason(self, group: Group) -> str:
-        reasons = [alert.end_reason for alert in group.ended if alert.end_reason not in (RECOVERED, BLIP, LEARNED_LATE)]
+        reasons = [alert.end_reason for alert in group.ended if alert.end_reason not in RECOVERY_REASONS]
         followed = self.state.closed.get(group.follows)
         return reasons[-1] if reasons else (followed and followed.closed_reason) or RECOVERED
 

@@ -37,6 +37,8 @@ MIN_LOCATION_SECONDS = 30.0
 MIN_PARTIAL_RECOVERY_SECONDS = 60.0
 KEPT_RECENT_FAILURES = 32
 RECOVERED, BLIP, LEARNED_LATE = "recovered", "blip", "learned_late"
+RECOVERY_REASONS = (RECOVERED, BLIP, LEARNED_LATE)
+"""The reasons for an alert's end that mean that the service is up again."""
 
 
 @dataclass(slots=True)
