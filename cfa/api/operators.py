@@ -19,6 +19,7 @@ from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, R
 from cfa.incidents.incident import Severity
 from cfa.incidents.recurrence import Repeat, canonical_time_zone
 from cfa.incidents.silence import Mute, MuteKind
+from cfa.messages.view import incident_view
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 
 MAX_ACTIONS_PER_MINUTE = 120
@@ -101,7 +102,7 @@ class OperatorApi:
             (candidate for candidate in self._engine.evaluator.incidents() if candidate.id == incident_id), None
         )
         incident = live or await self._store.run(self._store.incident, incident_id)
-        return {} if incident is None else incident.to_json()
+        return {} if incident is None else incident_view(incident)
 
     async def _create_mute(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/silences`` and ``/v1/maintenance``."""

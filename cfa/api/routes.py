@@ -25,6 +25,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.engine.views import filter_by_kind
 from cfa.incidents.incident import Incident
+from cfa.messages.view import incident_view
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.io.validation_errors import without_secrets
@@ -174,7 +175,7 @@ class Api:
         live = [incident for incident in evaluated if incident.closed_at is None or incident.closed_at >= since]
         by_id = {incident.id: incident for incident in (*stored, *live)}
         newest = sorted(by_id.values(), key=lambda incident: (incident.opened_at, incident.id), reverse=True)
-        return [incident.to_json() for incident in newest if state in ("all", incident.state)]
+        return [incident_view(incident) for incident in newest if state in ("all", incident.state)]
 
     async def incident(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/incidents/ID``."""
@@ -185,7 +186,7 @@ class Api:
         incident = live or await self._store.run(self._store.incident, incident_id)
         if incident is None:
             raise web.HTTPNotFound(text=f"no incident {incident_id}")
-        return json_response((await self._with_recipients([incident.to_json()]))[0])
+        return json_response((await self._with_recipients([incident_view(incident)]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Add the field ``told`` to each incident: the destinations notified of it, not counting the log."""

@@ -20,6 +20,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.search import matches_search
+from cfa.messages.view import incident_view
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25
@@ -75,6 +76,7 @@ class ServicesApi:
             {
                 "at": board.at,
                 "region": self._engine.config.region,
+                "time_zone": self._engine.config.inventory.time_zone,
                 "counts": board.count_by_state(),
                 "total": len(matches),
                 "services": [board.row(number) for number in matches[parse_page(request)]],
@@ -154,6 +156,7 @@ class ServicesApi:
     async def _incidents_json(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:
         recipients = await self._store.run(self._store.recipients, [incident.id for incident in incidents])
         return [
-            incident.to_json() | {"told": recipients[incident.id], "services": self.catalogue.services_of(incident)}
+            incident_view(incident)
+            | {"told": recipients[incident.id], "services": self.catalogue.services_of(incident)}
             for incident in incidents
         ]

@@ -184,6 +184,7 @@ class Evaluator(EvaluatorState):
         return {
             "at": at,
             "region": self.config.region,
+            "time_zone": self.config.inventory.time_zone,
             "objective": self.config.objectives.default,
             "ready": answered >= max(1, expected),
             "cells_answered": answered,

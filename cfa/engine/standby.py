@@ -28,6 +28,7 @@ from cfa.engine.background import BackgroundTasks
 from cfa.engine.standby_follower import Follower
 from cfa.engine.standby_lease import Lease
 from cfa.engine.state.database import StateStore
+from cfa.messages.view import incident_view
 from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
@@ -207,7 +208,7 @@ class PairMember(Collector):
 
         async def incidents(_: web.Request) -> web.Response:
             stored = await self._store.run(self._store.incidents)
-            return web.json_response({"incidents": [incident.to_json() for incident in stored]})
+            return web.json_response({"incidents": [incident_view(incident) for incident in stored]})
 
         async def gate(_: web.Request) -> web.Response:
             reason = f"this alarm engine is the standby; ask the active one at {without_secrets(self._pair.peer)}"

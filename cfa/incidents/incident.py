@@ -97,7 +97,8 @@ class ServerAssessment:
 class FailureExample:
     """One failed attempt, with enough detail to find it in a log.
 
-    For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response.
+    For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response. ``body`` is the
+    start of its body and ``headers`` holds a few of its headers, both without secrets.
     """
 
     at: float
@@ -110,6 +111,8 @@ class FailureExample:
     status: int | None = None
     detail: str | None = None
     asked: str | None = None
+    body: str | None = None
+    headers: dict[str, str] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -147,6 +150,7 @@ class Episode:
     paged_at: float | None
     closed_at: float
     closed_reason: str
+    ended_at: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -167,7 +171,8 @@ class AffectedService:
 
     ``scope`` is the scope that the incident would have with this service alone, and ``summary`` says how it fails.
     ``state`` is ``pending`` while the service has not been down for its own ``page_after``. ``was_due`` is false
-    until then, and the service's own destinations are not notified. ``since`` and ``until`` bound its own failure.
+    until then, and the service's own destinations are not notified. ``since`` and ``until`` bound its own failure,
+    and ``budget_burned`` is the fraction of its own 30-day error budget that the failure has cost.
     """
 
     service: str
@@ -179,6 +184,7 @@ class AffectedService:
     note: str = ""
     since: float | None = None
     until: float | None = None
+    budget_burned: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -236,6 +242,35 @@ class Incident:
     checks: tuple[str, ...] = ()
     next_steps: tuple[str, ...] = ()
     affected: tuple[AffectedService, ...] = ()
+
+    @property
+    def ended_at(self) -> float | None:
+        """The time at which the failure ended, or None while the incident is open.
+
+        An incident closes later than that, once the recovery has lasted.
+        """
+        if self.closed_at is None:
+            return None
+        ends = [part.until for part in self.affected if part.until is not None]
+        if not ends and self.recovery is not None and self.recovery.successes:
+            ends = [self.recovery.last_failure_at]
+        return max(self.first_failure_at, min(self.closed_at, max(ends, default=self.closed_at)))
+
+    @property
+    def duration_seconds(self) -> float | None:
+        """The length of the latest outage as shown everywhere, or None while the incident is open."""
+        return None if self.ended_at is None else self.ended_at - self.first_failure_at
+
+    def outages(self, service: str | None = None) -> list[tuple[float, float | None]]:
+        """Return the start and end of each episode, oldest first. The end is None while it lasts.
+
+        For one ``service`` of several that failed together, the latest episode has that service's own times.
+        """
+        earlier = [(episode.first_failure_at, episode.ended_at or episode.closed_at) for episode in self.earlier]
+        own = next((part for part in self.affected if part.service == service), None)
+        if own is None or own.since is None or len(self.affected) == 1:
+            return [*earlier, (self.first_failure_at, self.ended_at)]
+        return [*earlier, (own.since, own.until or self.ended_at)]
 
     @property
     def is_about_services(self) -> bool:

@@ -268,6 +268,7 @@ def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incide
         paged_at=old.paged_at,
         closed_at=old.closed_at or at,
         closed_reason=old.closed_reason or "",
+        ended_at=old.ended_at,
     )
     return replace(
         old,

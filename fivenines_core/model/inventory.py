@@ -32,7 +32,8 @@ class MonitoredService:
     ``page_after_seconds`` is None if it follows from the objective (:mod:`fivenines_core.model.page_after`). ``quorum``
     is the number of locations that must see a failure, or None for most of them. ``remind_seconds`` is 0 if pages are
     never repeated. ``needs`` names the services that it depends on directly. ``probes_per_second`` is the rate of its
-    planned probes from all locations together.
+    planned probes from all locations together. ``title`` is the name that people read, ``runbook`` a URL, and ``owner``
+    a team or person; each may be empty.
     """
 
     name: str
@@ -43,6 +44,9 @@ class MonitoredService:
     remind_seconds: float = DEFAULT_REMIND_SECONDS
     needs: tuple[str, ...] = ()
     probes_per_second: float = 0.0
+    title: str = ""
+    runbook: str = ""
+    owner: str = ""
 
     @property
     def budget_failures(self) -> float:
@@ -52,11 +56,19 @@ class MonitoredService:
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """All monitored services by name, the locations that probe them, and the reminder interval for other pages."""
+    """All monitored services by name, the locations that probe them, and the reminder interval for other pages.
+
+    ``time_zone`` is the IANA name of the zone in which people read times.
+    """
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
     remind_seconds: float = DEFAULT_REMIND_SECONDS
     locations: tuple[str, ...] = ()
+    time_zone: str = "UTC"
+
+    def title_of(self, name: str) -> str:
+        """Return the title of a service, or its name if it has none."""
+        return (self.services[name].title or name) if name in self.services else name
 
     def remind_seconds_of(self, name: str) -> float:
         """Return the time between repeats of an unacknowledged page about a service, or 0 for none."""

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.incidents.formatting import percent
+from fivenines_core.model.formatting import percent
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from cfa.incidents.incident import Incident
+from cfa.messages.titles import title_of
 
 BLIP_HISTORY_SECONDS = 30 * 86_400
 MAX_LISTED_BLIPS = 20
@@ -19,9 +20,10 @@ def blips_view(blips: Sequence[Incident]) -> dict[str, Any]:
     rows = [
         {
             "id": blip.id,
-            "title": blip.title or blip.summary.partition(";")[0],
+            "title": title_of(blip),
             "first_failure_at": blip.first_failure_at,
             "closed_at": blip.closed_at,
+            "duration_seconds": blip.duration_seconds,
         }
         for blip in blips[:MAX_LISTED_BLIPS]
     ]

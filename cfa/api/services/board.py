@@ -28,6 +28,7 @@ from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
+from cfa.messages.titles import title_of
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.model.page_after import PageAfterReason, page_after
@@ -41,7 +42,7 @@ RECENT_SECONDS = 20
 """A service without checks whose probes have all failed for this long is degraded, even before an incident opens."""
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
-_INCIDENT_FIELDS = ("id", "severity", "category", "title", "summary", "first_failure_at", "acknowledged_by", "muted_by")
+_INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
 class ServiceBoard:
@@ -205,15 +206,20 @@ class ServiceBoard:
         name, since, status = self.names[number], float(self._since[number]), self._statuses.get(number)
         good, bad = self.counts[-1, number].tolist()
         slow, is_pending = self._config.objectives.slow.get(name), status is not None and status.state == "pending"
+        service = self._config.inventory.services.get(name)
         wait, wait_reason = self._page_after(number)
         has_both = number in self._with_checks and self._is_probed[number] and self._request_counts[-1, number].any()
         return {
             "name": name,
+            "title": self._config.inventory.title_of(name),
+            "runbook": (service and service.runbook) or None,
+            "owner": (service and service.owner) or None,
             "kind": "store" if name == self._store_name else "service",
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,
             "incidents": [
-                {key: getattr(incident, key) for key in _INCIDENT_FIELDS} for incident in self._open_incidents(number)
+                {key: getattr(incident, key) for key in _INCIDENT_FIELDS} | {"title": title_of(incident)}
+                for incident in self._open_incidents(number)
             ],
             "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
             "objective": round(1 - float(self._allowed_failure_ratio[number]), 15),

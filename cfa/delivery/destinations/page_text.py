@@ -9,9 +9,9 @@ import datetime as dt
 from collections.abc import Iterator
 
 from cfa.detectors.store.finding import FINDING_TEXTS
-from cfa.incidents.formatting import percent
 from cfa.incidents.incident import FailureExample, Incident, RecoveryEvidence
 from cfa.incidents.notification import REMINDER, Notification
+from fivenines_core.model.formatting import percent
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
 _LABEL_WIDTH = 13

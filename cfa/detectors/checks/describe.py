@@ -9,7 +9,6 @@ from cfa.detectors.checks.monitor import RECOVERED, RECOVERY_REASONS
 from cfa.detectors.store.finding import FailureBreakdown, classify_failure
 from cfa.detectors.store.recovery import failure_ratio_upper_bound
 from cfa.detectors.store.server_view import side_of
-from cfa.incidents.formatting import duration, join_names, percent, time_of_day
 from cfa.incidents.headline import describe_request, describe_response
 from cfa.incidents.incident import (
     AffectedService,
@@ -22,6 +21,7 @@ from cfa.incidents.incident import (
 )
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.statistics.objective import Objective, jeffreys_interval
+from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 
 NO_SERVERS = ServerAssessment(detail="none that this service runs on is scraped")
@@ -39,7 +39,7 @@ NEXT_STEPS: tuple[tuple[str, str], ...] = (
 """The first step by the prefix of the most frequent failure reason."""
 
 
-def affected_service(alert: Alert, summary: str = "") -> AffectedService:
+def affected_service(alert: Alert, summary: str = "", budget_burned: float | None = None) -> AffectedService:
     """Return a service's part in an incident. A ticket waits for no ``page_after`` of the services that it names."""
     state: Literal["pending", "failing", "recovered"] = "recovered" if alert.state is AlertState.HEALTHY else "failing"
     if alert.state is AlertState.PENDING and alert.kind == "outage":
@@ -55,6 +55,7 @@ def affected_service(alert: Alert, summary: str = "") -> AffectedService:
         note=alert.note,
         since=alert.started_at,
         until=alert.ended_at,
+        budget_burned=budget_burned,
     )
 
 
@@ -103,7 +104,9 @@ class IncidentWriter:
             services=services,
             checks=checks,
             next_steps=(_next_step(subjects, cause),),
-            affected=tuple(affected_service(alert, _how_it_fails([alert])) for alert in everything),
+            affected=tuple(
+                affected_service(alert, _how_it_fails([alert]), self._budget_burned(alert)) for alert in everything
+            ),
         )
         if not alerts:
             details["recovery"] = _recovery(ended)

@@ -26,9 +26,9 @@ from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, SPANS, C
 from cfa.detectors.checks.results import CheckResults, ServiceResults
 from cfa.detectors.checks.status import ServiceStatus
 from cfa.detectors.checks.target import GRACE_SECONDS, Target, locations_needed
-from cfa.incidents.formatting import join_names
 from cfa.incidents.incident import Severity
 from cfa.incidents.removal import IN_FLIGHT_SECONDS, NO_LONGER_WATCHED
+from fivenines_core.model.formatting import join_names
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.model.subject import Subject

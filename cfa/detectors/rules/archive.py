@@ -12,9 +12,9 @@ from typing import Any
 import msgspec
 
 from cfa.config import DurabilityConfig
-from cfa.incidents.formatting import time_of_day
 from cfa.incidents.incident import Incident, Severity
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry
 
 AGE, BUDGET = DURABILITY_GAUGES

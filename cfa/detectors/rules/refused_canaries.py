@@ -4,8 +4,8 @@ That is not an outage, but the service is unmonitored and a green console would 
 """
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
-from cfa.incidents.formatting import time_of_day
 from cfa.incidents.lifecycle import IncidentDetails
+from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.observation import Level, OperationClass
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import FeedEntry

@@ -19,7 +19,6 @@ from cfa.detectors.store.recovery import failure_ratio_upper_bound
 from cfa.detectors.store.scan import scope_mask
 from cfa.detectors.store.server_view import failures_reaching_servers, is_unanswered, side_of
 from cfa.detectors.store.service_summary import failure_headline, services_of
-from cfa.incidents.formatting import join_names, percent, time_of_day
 from cfa.incidents.incident import (
     BlastRadius,
     FailureExample,
@@ -40,6 +39,7 @@ from cfa.statistics.impact import (
     projected_budget_burn,
 )
 from cfa.statistics.objective import jeffreys_interval
+from fivenines_core.model.formatting import join_names, percent, time_of_day
 
 MIN_SIDE_RATIO = 0.2
 """Reads or writes are listed as affected if they have at least this fraction of the other side's failures."""

@@ -1,8 +1,9 @@
-"""Format percentages, times and lists of names for pages and incident summaries (pure)."""
+"""Format percentages, times and lists of names the same way in pages, console, terminal and reports (pure)."""
 
 import datetime as dt
 from collections.abc import Iterable
 from decimal import ROUND_FLOOR, Decimal
+from zoneinfo import ZoneInfo
 
 
 def percent(ratio: float) -> str:
@@ -10,6 +11,25 @@ def percent(ratio: float) -> str:
     if ratio < 0.99:
         return f"{ratio * 100:.3g} %"
     return f"{float((Decimal(repr(float(ratio))) * 100).quantize(Decimal('0.0001'), ROUND_FLOOR)):.7g} %"
+
+
+def budget_percent(ratio: float) -> str:
+    """Format a part of an error budget: ``12 %``, ``0.4 %``, ``1,250 %``. It never rounds to 0 % or up to 100 %."""
+    if 0 < ratio < 0.001:
+        return "under 0.1 %"
+    if ratio < 0.0995:
+        return f"{round(ratio * 100, 1):g} %"
+    return f"{min(99, round(ratio * 100)) if ratio < 1 else round(ratio * 100):,} %"
+
+
+def local_time(at: float, time_zone: str, now: float | None = None) -> str:
+    """Format a timestamp as ``09:30:05 CET``, or as ``26 Dec 09:30:05 CET`` if ``now`` is on another day."""
+    zone = ZoneInfo(time_zone)
+    moment = dt.datetime.fromtimestamp(at, zone)
+    is_today = now is None or dt.datetime.fromtimestamp(now, zone).date() == moment.date()
+    name = moment.tzname() or ""
+    text = f"{moment:%H:%M:%S} {name if name.isalpha() else f'UTC{name}'}"
+    return text if is_today else f"{moment.day} {moment:%b} {text}"
 
 
 def time_of_day(at: float) -> str:

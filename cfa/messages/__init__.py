@@ -1,0 +1,1 @@
+"""Words an incident for people. Destinations, the API and reports lay out what this package writes."""

@@ -1,0 +1,88 @@
+"""Define a message: what people are told about an incident, independent of any channel (pure).
+
+Every field is plain text that may come from a user or a monitored service. Each channel escapes it in its own way.
+"""
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from fivenines_core.model.inventory import Inventory
+
+MAX_FIRST_LINE_CHARS = 100
+
+
+@dataclass(frozen=True, slots=True)
+class MessageContext:
+    """The settings that messages need besides the incident."""
+
+    console_url: str
+    inventory: Inventory = Inventory()  # noqa: RUF009 -- immutable
+
+    def incident_url(self, incident_id: str) -> str:
+        """Return the address of an incident in the console."""
+        return f"{self.console_url.rstrip('/')}/incidents/{incident_id}"
+
+
+class Fact(NamedTuple):
+    """A labelled line, such as ``Error budget: 12 % used``. ``is_quote`` marks text that a service sent."""
+
+    label: str
+    text: str
+    is_quote: bool = False
+
+
+class Link(NamedTuple):
+    """A labelled http(s) address."""
+
+    label: str
+    url: str
+
+
+class ServiceRow(NamedTuple):
+    """One of several services in an incident, and how it fails."""
+
+    service: str
+    text: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Message:
+    """One message, in reading order.
+
+    ``heading`` is its kind, such as ``PAGE``, and ``title`` says what happened. ``lead`` says since when and how bad it
+    is. ``link`` leads to the incident in the console.
+    """
+
+    heading: str
+    title: str
+    lead: str
+    services: tuple[ServiceRow, ...] = ()
+    facts: tuple[Fact, ...] = ()
+    link: Link
+    runbook: Link | None = None
+
+    @property
+    def first_line(self) -> str:
+        """The heading and the title, shortened to fit a lock screen."""
+        line = f"{self.heading} {self.title}"
+        return line if len(line) <= MAX_FIRST_LINE_CHARS else f"{line[: MAX_FIRST_LINE_CHARS - 1].rstrip()}…"
+
+    @property
+    def links(self) -> tuple[Link, ...]:
+        """The runbook, if there is one, and the incident."""
+        return (self.runbook, self.link) if self.runbook else (self.link,)
+
+    @property
+    def body(self) -> str:
+        """Everything after the first line, as plain text."""
+        width = max((len(row.service) for row in self.services), default=0)
+        rows = [f"{row.service:<{width}}  {row.text}" for row in self.services]
+        facts = [
+            f'{fact.label}: "{fact.text}"' if fact.is_quote else f"{fact.label}: {fact.text}" for fact in self.facts
+        ]
+        return "\n".join([self.lead, *rows, *facts, *(f"{link.label}: {link.url}" for link in self.links)])
+
+    @property
+    def text(self) -> str:
+        """The whole message as plain text."""
+        return f"{self.first_line}\n\n{self.body}"
