@@ -37,7 +37,7 @@ async def test_updates_keep_focus_and_typed_text() -> None:
 @pytest.mark.slow
 async def test_every_page_is_accessible_and_fits_a_phone() -> None:
     """Axe finds nothing, light and dark, also in a dialog and on a page that has lost its alarm engine."""
-    paths = ("/", "/services/shop", "/incidents", "/maintenance", "/reports", "/monitoring", "/scopes", "/status")
+    paths = ("/", "/services/shop", "/incidents", "/maintenance", "/reports", "/monitoring", "/scopes")
     found = []
     async with console(sample_services.bad_night()) as running, browser(expected_errors=1) as page:  # the 404
         for path in (*paths, "/services/none", f"/incidents/{sample_services.INCIDENT_ID}"):

@@ -76,7 +76,6 @@ async def test_many_browsers_cost_one_question(start: Start) -> None:
         ("operated", "/maintenance", ["power works", "endpoint fips, writes only"]),
         ("starting", "/", ["the monitoring is incomplete", "48 of 72 cells"]),
         ("no_data", "/", ["No data for 14\u202fs", "rows past"]),
-        ("no_data", "/status", ["not fully known"]),
     ],
 )  # fmt: skip
 async def test_the_page_is_complete_without_javascript(start: Start, name: str, path: str, words: list[str]) -> None:
@@ -110,7 +109,7 @@ async def test_everything_is_escaped() -> None:
     answers["status"]["region"] = evil
     answers["status"]["recused"] = [{"host": evil, "reasons": [evil]}]
     answers["services"], name = [sample_services.row(evil)], quote(evil, safe="")
-    of_services = (f"/services/{name}", f"/status/badges/{name}/state.svg", "/status", "/maintenance")
+    of_services = (f"/services/{name}", "/maintenance")
     async with console(answers) as running:
         for path in (
             "/",
@@ -156,33 +155,10 @@ async def test_a_slow_ledger_does_not_delay_the_state(start: Start) -> None:
     assert "Loading…" in page
 
 
-async def test_the_status_page_tells_customers_nothing_internal() -> None:
-    """It has no address, zone, error, person or link into the console, not even when the alarm engine fails."""
-    async with console(sample_services.bad_night()) as running:
-        page = (await get(f"{running.url}/status"))[1]
-        _, badge, headers = await get(f"{running.url}/status/badges/shop/availability.svg")
-    async with console(
-        samples.state("well") | {"status": samples.status(ready="?")}, public_services=["shop"]
-    ) as running:
-        blind = (await get(f"{running.url}/status"))[1]
-    assert all(word in page for word in ("There is a disruption", "Disrupted", "ongoing"))
-    assert "shop: 99.9679" in badge
-    assert headers["Cross-Origin-Resource-Policy"] == "cross-origin"
-    assert "No data" in blind
-    internal = ("10.0.1.5", "az1", "HTTP 500", "/orders", "oncall", "canary", "budget", "engine", "<a ", '"/static')
-    assert [word for word in internal if word in page + blind] == []
-
-
-@pytest.mark.parametrize(("published", "status"), [([], 401), (["shop"], 200)])
-async def test_closed_reading_opens_only_published_services(published: list[str], status: int, tmp_path: Path) -> None:
-    """Nothing is public until it is named; other services and pages stay closed."""
+async def test_closed_reading_needs_the_login_even_if_services_are_published(tmp_path: Path) -> None:
     token = tmp_path / "token"
     token.write_text("s3cret")
-    async with console(sample_services.bad_night(), read_token_file=token, public_services=published) as running:
-        for path in ("/status", "/status/static/console.css", "/status/badges/shop/state.svg"):
-            found = await get(running.url + path)
-            assert (found[0], "carts" in found[1]) == (status, False)
-        assert (await get(f"{running.url}/status/badges/carts/state.svg"))[0] == (404 if published else 401)
+    async with console(sample_services.bad_night(), read_token_file=token, public_services=["shop"]) as running:
         for path in ("/", "/services/shop", "/api/status", "/reports/2025-W47/report.csv"):
             assert (await get(running.url + path))[0] == 401
 

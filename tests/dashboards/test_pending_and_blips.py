@@ -8,8 +8,8 @@ import pytest
 from msgspec import convert
 from rich.console import Console, RenderableType
 
-from dashboards.console import graphs, incident, overview
-from dashboards.console.payloads import Incident, Series, Service
+from dashboards.console import incident, overview
+from dashboards.console.payloads import Incident, Service
 from fivenines.commands.overview import render_service_detail
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import outage, row
@@ -36,16 +36,14 @@ def test_the_terminal_shows_the_countdown_the_rule_and_the_blips() -> None:
     assert [fact for fact in (*FACTS, *DETAILS) if fact not in text] == []
 
 
-async def test_the_console_shows_the_same_and_the_status_page_no_blip() -> None:
+async def test_the_console_shows_the_same() -> None:
     async with console(state("well") | {"services": [PENDING]}) as running, aiohttp.ClientSession() as session:
-        home, detail, public = [
+        home, detail = [
             (await (await session.get(running.url + path)).text()).replace("\u202f", " ").replace("Since", "since")
-            for path in ("/", "/services/shop", "/status")
+            for path in ("/", "/services/shop")
         ]
     assert [fact for fact in FACTS if fact not in home] == []
     assert [fact for fact in (*FACTS, *DETAILS) if fact not in detail] == []
-    assert "since 26 Dec" in public
-    assert "HTTP 502" not in public
 
 
 @pytest.mark.parametrize("changes", [{"state": "maintenance"}, {"state": "failing"}, {"pending_seconds": None}])
@@ -57,9 +55,3 @@ def test_a_title_is_preferred_to_the_summary() -> None:
     assert (
         incident.headline(convert(outage(NOW, title="db: refused; shop fails"), Incident)) == "db: refused; shop fails"
     )
-
-
-def test_days_without_data_do_not_lengthen_a_disruption() -> None:
-    series = Series(step=86_400.0, good=[5, None, None, 5], bad=[5, None, None, 5])
-    assert graphs.watched_seconds(series, 86_400 - 60, 3 * 86_400 + 60) == 120
-    assert graphs.watched_seconds(series, 100, 200) == 100
