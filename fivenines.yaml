@@ -4,6 +4,8 @@
 
 # Where `fivenines up` keeps data, logs, certificates and secrets.
 state_dir: .fivenines
+# The IANA time zone in which times are shown, and in which reports, fire drills and maintenance are scheduled.
+time_zone: UTC
 
 # Settings for all services (docs/guide/services.md). A service may set each of them for itself.
 defaults:
@@ -14,11 +16,13 @@ defaults:
   page_after: null                  # how long checks must fail before they page; null: follows from the objective
   quorum: null                      # how many locations must see a check fail; null: most of them
   remind: null                      # time between repeats of an unacknowledged page, or off; null: 1h
+  runbook: null                     # URL of the instructions that pages link to
+  owner: null                       # the team or person responsible
 # The services to monitor: name → URLs, or checks with an objective (docs/guide/services.md).
 services: {}
 # Where to send pages and tickets, e.g. {mail: ops@example.org}. Shorthand for cfa.destinations.
 notify: []
-# The weekly report (docs/guide/report.md), e.g. {every: monday 08:00, time_zone: Europe/Berlin, to: [boss@example.org, ./reports]}.
+# The weekly report (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
 report: null
 
 # The bundled demo store: its zones, routers, storage nodes, DNS names and tables.
@@ -312,6 +316,8 @@ collector:
 cfa:
   # The name of the region in incidents and reports.
   region: local
+  # Derived from the top-level `time_zone`.
+  time_zone: UTC
   # These two have no effect: zones and endpoints are taken from the results.
   zones: [az1, az2, az3]
   endpoints: [standard, fips, dualstack, account]
@@ -383,8 +389,8 @@ cfa:
   matrix_cells: 0
   # When services page. The top-level defaults and services fill this in; set it here for a service of canary.checks.
   alerts:
-    default: {page_after_seconds: null, quorum: null, remind_seconds: null}
-    services: {}                    # service → the same keys, and needs: [SERVICE, …]
+    default: {page_after_seconds: null, quorum: null, remind_seconds: null, runbook: null, owner: null}
+    services: {}                    # service → the same keys, title, and needs: [SERVICE, …]
   services: {}                      # probe interval of each service in seconds; fivenines fills this in
   removed: {}                       # services and checks removed from this file, whose incidents are closed; fivenines fills this in
 

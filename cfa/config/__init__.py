@@ -8,7 +8,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, SkipValidation, field_validator, model_validator
+from pydantic import Field, SkipValidation, ValidationInfo, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from cfa.config.alerts import Alerts
@@ -21,6 +21,7 @@ from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.time_zones import TimeZone
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -113,6 +114,9 @@ class CfaConfig(Frozen):
     """Settings of the alarm engine: its collectors, objectives, tolerated rate of false pages, and destinations."""
 
     region: str = "local"
+    time_zone: TimeZone = Field(
+        "UTC", description="The time zone in which times are shown. It is filled in from the top-level `time_zone`."
+    )
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
     endpoint_via: dict[str, str] = Field(
@@ -140,8 +144,8 @@ class CfaConfig(Frozen):
     objectives: Objectives = Objectives()
     alerts: Alerts = Field(
         Alerts(),
-        description="The settings that decide when each service pages. They are filled in from the top-level "
-        "`defaults` and `services` sections.",
+        description="When each service pages, and its title, runbook and owner. They are filled in from the "
+        "top-level `defaults` and `services` sections.",
     )
     sla: Literal["dynamodb"] | None = Field(
         None,
@@ -247,6 +251,13 @@ class CfaConfig(Frozen):
             raise ValueError("fivenines derives this from services; remove it")  # noqa: TRY004 -- pydantic needs a ValueError
         return value
 
+    @field_validator("fire_drill", "report")
+    @classmethod
+    def _inherit_time_zone(cls, schedule: Frozen | None, info: ValidationInfo) -> Frozen | None:
+        if schedule is None or "time_zone" in schedule.model_fields_set:
+            return schedule
+        return schedule.model_copy(update={"time_zone": info.data.get("time_zone", "UTC")})
+
     @model_validator(mode="after")
     def _check_destination_names(self) -> Self:
         check_names(self.destinations, self.routes, self.escalations)
@@ -277,7 +288,7 @@ class CfaConfig(Frozen):
     @property
     def report_zone(self) -> str:
         """The time zone of every report's weeks and days."""
-        return self.report.time_zone if self.report else "UTC"
+        return self.report.time_zone if self.report else self.time_zone
 
     @property
     def reports_dir(self) -> Path:

@@ -5,6 +5,7 @@ from typing import Literal
 from pydantic import Field, model_validator
 
 from cfa.config.destinations import Frozen
+from fivenines_core.model.time_zones import TimeZone
 
 Day = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 DAYS: tuple[Day, ...] = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
@@ -16,7 +17,10 @@ class FireDrill(Frozen):
     at: str = Field(
         "10:00",
         pattern=r"^([01]\d|2[0-3]):[0-5]\d$",
-        description="The time of day at which the test page is sent, in UTC.",
+        description="The time of day at which the test page is sent.",
+    )
+    time_zone: TimeZone = Field(
+        "UTC", description="The time zone of `at` and `days`. If omitted, the top-level `time_zone` applies."
     )
     days: tuple[Day, ...] = Field(
         ("tue",),

@@ -1,16 +1,15 @@
 """Settings for the weekly availability report: its schedule, formats and receivers."""
 
 import datetime as dt
-import difflib
 import importlib.util
 import re
-import zoneinfo
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 
 from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
+from fivenines_core.model.time_zones import TimeZone
 
 Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]
 FORMATS: tuple[Format, ...] = get_args(Format)
@@ -76,8 +75,10 @@ class Schedule(Frozen):
     every: str = Field(
         "monday 08:00", description="The weekday and time at which the report is written, such as monday 08:00."
     )
-    time_zone: str = Field(
-        "UTC", description="The time zone of the schedule and of the report's weeks and days, such as Europe/Berlin."
+    time_zone: TimeZone = Field(
+        "UTC",
+        description="The time zone of the schedule and of the report's weeks and days. If omitted, the top-level "
+        "`time_zone` applies.",
     )
     formats: Annotated[tuple[Format, ...], BeforeValidator(_split_formats, json_schema_input_type=str | list[str])] = (
         Field(
@@ -92,20 +93,6 @@ class Schedule(Frozen):
     def _check_every(cls, text: str) -> str:
         parse_weekday_and_time(text)
         return text
-
-    @field_validator("time_zone")
-    @classmethod
-    def _normalise_time_zone(cls, text: str) -> str:
-        known = {name.lower(): name for name in sorted(zoneinfo.available_timezones())}
-        typed = text.strip().lower().replace(" ", "_")
-        if typed in known:
-            return known[typed]
-        suggestions = [name for name in known if name.endswith(f"/{typed}")] or difflib.get_close_matches(
-            typed, known, 1, 0.8
-        )
-        raise ValueError(
-            f"{text!r} is no time zone; write a name such as {known[suggestions[0]] if suggestions else 'Europe/Berlin'}"
-        )
 
     @field_validator("formats")
     @classmethod

@@ -7,6 +7,7 @@ rules.
 import datetime as dt
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
+from zoneinfo import ZoneInfo
 
 from cfa.config.fire_drill import DAYS, FireDrill
 from cfa.incidents.actions import RESOLVED
@@ -31,7 +32,8 @@ LATE, IN_TIME = "fire_drill_late", "fire_drill_in_time"
 def scheduled_times(config: FireDrill, now: float) -> tuple[float, float]:
     """Return the latest scheduled time up to ``now``, and the next one after it."""
     hour, minute = map(int, config.at.split(":"))
-    today = dt.datetime.fromtimestamp(now, tz=dt.UTC).replace(hour=hour, minute=minute, second=0, microsecond=0)
+    local_now = dt.datetime.fromtimestamp(now, ZoneInfo(config.time_zone))
+    today = local_now.replace(hour=hour, minute=minute, second=0, microsecond=0, fold=0)
     days = [today + dt.timedelta(days=offset) for offset in range(-7, 8)]
     times = [day.timestamp() for day in days if DAYS[day.weekday()] in config.days]
     return max(at for at in times if at <= now), min(at for at in times if at > now)

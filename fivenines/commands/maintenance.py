@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 
 import typer
 
-from cfa.incidents.recurrence import Repeat, canonical_time_zone
+from cfa.incidents.recurrence import Repeat
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.name_checks import AnywayOption, check_scope
@@ -35,6 +35,7 @@ from fivenines.commands.options_operators import (
 )
 from fivenines.commands.times import format_time_range
 from fivenines.commands.views import format_recurrence, mute_text
+from fivenines_core.model.time_zones import canonical_time_zone
 
 maintenance = typer.Typer(
     help="Schedule and manage maintenance windows.\n\nA window covers a service, zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
@@ -49,7 +50,7 @@ def add(
     start: StartOption = None,
     end: EndOption = None,
     repeat: Annotated[Repeat | None, typer.Option("--repeat", help="Repeat at the same local time until you expire it.")] = None,
-    time_zone: Annotated[str, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin.")] = "UTC",
+    time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
     exclude: Annotated[bool, typer.Option("--exclude", help="Also exclude the time from the SLA (see 'fivenines ledger exclude').")] = False,
     comment: CommentOption = "",
     anyway: AnywayOption = False,
@@ -65,7 +66,7 @@ def add(
     Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
     try:
-        zone = ZoneInfo(canonical_time_zone(time_zone))
+        zone = ZoneInfo(canonical_time_zone(time_zone or load_effective_config(config).cfa.time_zone))
     except ValueError as error:
         fail(f"--time-zone: {error}")
     if repeat and exclude:

@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
+from cfa.config.alerts import Line, Link
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
 
@@ -63,9 +64,19 @@ class Defaults(BaseModel):
     remind: _Reminder | None = Field(
         None, description="The time between repeats of an unacknowledged page, or off for no repeats. Defaults to 1h."
     )
+    runbook: Link | None = Field(
+        None, description="The URL of the instructions that pages link to, such as https://wiki.example/shop."
+    )
+    owner: Line | None = Field(None, description="The team or person responsible for the service, named in pages.")
 
     @property
     def alert_settings(self) -> dict[str, Any]:
         """The alert settings that are set, under their names in ``cfa.alerts``."""
-        settings = {"page_after_seconds": self.page_after, "quorum": self.quorum, "remind_seconds": self.remind}
+        settings = {
+            "page_after_seconds": self.page_after,
+            "quorum": self.quorum,
+            "remind_seconds": self.remind,
+            "runbook": self.runbook,
+            "owner": self.owner,
+        }
         return {key: value for key, value in settings.items() if value is not None}

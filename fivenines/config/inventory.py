@@ -43,7 +43,7 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
         )
     hosts = len(canary.zones) * canary.hosts_per_zone
     services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
-    return Inventory(services, _default_remind_seconds(cfa), canary.zones if services else ())
+    return Inventory(services, _default_remind_seconds(cfa), canary.zones if services else (), cfa.time_zone)
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
@@ -51,7 +51,7 @@ def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
     services = {
         name: _service(name, old.checks, old.probes_per_second, cfa) for name, old in inventory.services.items()
     }
-    return Inventory(services, _default_remind_seconds(cfa), inventory.locations)
+    return Inventory(services, _default_remind_seconds(cfa), inventory.locations, cfa.time_zone)
 
 
 def _default_remind_seconds(cfa: CfaConfig) -> float:
@@ -74,6 +74,9 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
         remind_seconds=_default_remind_seconds(cfa) if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
         probes_per_second=rate,
+        title=own.title or "",
+        runbook=own.runbook or default.runbook or "",
+        owner=own.owner or default.owner or "",
     )
 
 

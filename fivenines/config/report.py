@@ -57,7 +57,7 @@ class WeeklyReport(Schedule):
 
     def settings(self, services: Iterable[str]) -> dict[str, Any]:
         """Return the values for ``cfa.report``, covering the given services."""
-        values = self.model_dump(mode="json")
+        values = self.model_dump(mode="json", exclude={"time_zone"} - self.model_fields_set)
         for receiver in values["to"]:
             if mail := receiver.pop("mail"):
                 receiver["smtp"] = mail["smtp"]

@@ -16,6 +16,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config import RegionName
 from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck, TlsCheck
+from cfa.config.alerts import Line
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.defaults import Defaults, Objective
@@ -75,6 +76,11 @@ _Checks = Annotated[
 class Service(Defaults):
     """A service that users depend on. It has one availability objective, and pages refer to it by name."""
 
+    title: Line | None = Field(
+        None,
+        description="The name that people read in pages, the console, the status page and reports, in any "
+        "language. Defaults to the service's name.",
+    )
     objective: Objective | None = Field(
         None,
         description="The availability target, such as 99.9 % or 0.999. Defaults to defaults.objective, or else to "
@@ -148,6 +154,12 @@ class Service(Defaults):
         if unused and not self.all_checks:
             raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
         return self
+
+    @property
+    def alert_settings(self) -> dict[str, Any]:
+        """The alert settings that are set, including those that ``defaults`` cannot have."""
+        own = {"title": self.title, "needs": self.needs}
+        return super().alert_settings | {key: value for key, value in own.items() if value}
 
     @property
     def all_checks(self) -> tuple[AnyCheck, ...]:

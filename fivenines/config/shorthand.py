@@ -2,7 +2,7 @@
 
 The derived settings go into the sections ``canary``, ``collector`` and ``cfa`` (the alarm engine). This runs on the
 file's raw values, before they are validated. Values that the user sets explicitly in those sections take precedence,
-except over the alert settings and ``defaults.objective``.
+except over the alert settings, ``defaults.objective`` and ``time_zone``.
 """
 
 import json
@@ -17,6 +17,7 @@ from fivenines.config.defaults import Defaults
 from fivenines.config.notify import Notices
 from fivenines.config.report import WeeklyReport
 from fivenines.config.services import Services, expand_services
+from fivenines_core.model.time_zones import TimeZone
 
 
 class Watched(BaseModel):
@@ -38,6 +39,11 @@ class Watched(BaseModel):
     report: WeeklyReport | None = Field(
         None, description="The schedule and recipients of the weekly report. If unset, reports are made only on demand."
     )
+    time_zone: TimeZone = Field(
+        "UTC",
+        description="The IANA time zone, such as Europe/Berlin, in which times are shown and in which reports, fire "
+        "drills and maintenance are scheduled.",
+    )
 
 
 def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
@@ -58,18 +64,15 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def _alert_settings(watched: Watched) -> dict[str, Any]:
-    """Return ``cfa.alerts`` and the default objective.
+    """Return ``cfa.alerts``, the default objective and the time zone.
 
     These replace what the ``cfa`` section says, because a copy of the annotated file spells out every default there.
     """
-    by_service = {
-        name: settings
-        for name, service in watched.services.items()
-        if (settings := service.alert_settings | ({"needs": service.needs} if service.needs else {}))
-    }
+    by_service = _without_empty({name: service.alert_settings for name, service in watched.services.items()})
     alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service})
     objectives = _without_empty({"default": watched.defaults.objective})
-    return _without_empty({"cfa": _without_empty({"alerts": alerts, "objectives": objectives})})
+    time_zone = None if watched.time_zone == "UTC" else watched.time_zone
+    return _without_empty({"cfa": _without_empty({"alerts": alerts, "objectives": objectives, "time_zone": time_zone})})
 
 
 def _override(values: Any, overrides: Any) -> Any:

@@ -184,7 +184,7 @@ class Reloader:
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(self._settings, comparable_settings(new_config)),
-            {"state_dir", "defaults", "services", "notify", *own_sections},
+            {"state_dir", "time_zone", "defaults", "services", "notify", *own_sections},
         )
         problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []

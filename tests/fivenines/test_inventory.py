@@ -141,3 +141,57 @@ async def test_a_reload_of_an_alert_setting_restarts_canary_and_engine(tmp_path:
     await reloader._handle_request(runner, ReloadRequest())
     assert runner.started.keys() == kinds - {"collector"}
     assert all(config.canary.inventory.services["shop"].page_after_seconds == 60 for config in runner.started.values())
+
+
+DESCRIBED = """\
+time_zone: europe/berlin
+defaults: {owner: Platform, runbook: "https://wiki.example/on-call"}
+services:
+  db: tcp://db.example:5432
+  shop: {url: "https://shop.example/", title: "فروش\u200cگاه 商店", owner: Checkout, runbook: "https://wiki.example/shop#down"}
+"""
+
+
+def test_titles_runbooks_owners_and_the_time_zone_reach_the_inventory_and_survive_saving(tmp_path):
+    config = parse(DESCRIBED, "fivenines.yaml")
+    save(tmp_path, config, config)
+    for inventory in (config.cfa.inventory, load(tmp_path / "resolved.json").cfa.inventory):
+        described = [(service.title, service.owner, service.runbook) for service in inventory.services.values()]
+        assert described == [
+            ("", "Platform", "https://wiki.example/on-call"),
+            ("فروش\u200cگاه 商店", "Checkout", "https://wiki.example/shop#down"),
+        ]
+        assert inventory.time_zone == "Europe/Berlin"
+
+
+@pytest.mark.parametrize(
+    ("text", "report", "drill"),
+    [
+        ("report: {}\ncfa: {fire_drill: {}}", "UTC", "UTC"),
+        ("time_zone: Asia/Tokyo\ncfa: {fire_drill: {}}", "Asia/Tokyo", "Asia/Tokyo"),
+        ("time_zone: Asia/Tokyo\nreport: {every: friday}\ncfa: {fire_drill: {time_zone: UTC}}", "Asia/Tokyo", "UTC"),
+        ("time_zone: Asia/Tokyo\nreport: {time_zone: UTC}\ncfa: {time_zone: UTC, fire_drill: {}}", "UTC", "Asia/Tokyo"),
+    ],
+)
+def test_schedules_follow_the_time_zone_unless_they_have_their_own(text, report, drill):
+    cfa = parse(text, "fivenines.yaml").cfa
+    assert (cfa.report_zone, cfa.fire_drill.time_zone) == (report, drill)
+
+
+@pytest.mark.parametrize(
+    ("text", "remedy"),
+    [
+        ("time_zone: Tokio", "Asia/Tokyo"),
+        ("time_zone: America/NewYork", "America/New_York"),
+        ("defaults: {runbook: 'javascript:alert(1)'}", "https://"),
+        ("defaults: {runbook: 'https://me:pw@wiki.example/'}", "password"),
+        ('services: {a: {url: "tcp://a:1", title: "two\\nlines"}}', "one line"),
+        ('services: {a: {url: "tcp://a:1", owner: "\\e[31mred"}}', "one line"),
+        (f'services: {{a: {{url: "tcp://a:1", title: {"x" * 61}}}}}', "60"),
+    ],
+)
+def test_a_wrong_description_or_time_zone_is_refused_with_a_remedy(text, remedy):
+    with pytest.raises(ConfigError, match=r"^fivenines\.yaml:1: ") as error:
+        parse(text, "fivenines.yaml")
+    assert remedy in str(error.value)
+    assert "\n" not in str(error.value)
