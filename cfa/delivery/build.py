@@ -15,6 +15,7 @@ from cfa.delivery.destinations.port import DestinationClient
 from cfa.delivery.destinations.slack import SlackDestination
 from cfa.delivery.destinations.webhook import WebhookDestination
 from cfa.delivery.pacing import Pacer
+from cfa.messages.message import MessageContext
 
 PAGES_FILE = "pages.log"
 
@@ -43,32 +44,32 @@ def build_pacers(config: CfaConfig) -> dict[str, Pacer]:
 
 
 def _build_destination(name: str, settings: DestinationConfig, config: CfaConfig) -> DestinationClient:
-    console, prefix = config.console_url, config.dedup_prefix
+    context, prefix = MessageContext(config.console_url, config.inventory), config.dedup_prefix
     match settings.kind:
         case "log":
             path = Path(settings.url.removeprefix("file://")) if settings.url else config.data_dir / PAGES_FILE
-            return LogDestination(path, console)
+            return LogDestination(path, context)
         case "webhook":
             return WebhookDestination(
                 name,
                 settings.url_file or settings.url,
-                console,
+                context,
                 settings,
                 secret_file=settings.secret_file,
                 dedup_prefix=prefix,
             )
         case "alertmanager":
-            return AlertmanagerDestination(name, settings.url_file or settings.url, console, settings)
+            return AlertmanagerDestination(name, settings.url_file or settings.url, context, settings)
         case "pagerduty":
             return PagerDutyDestination(
-                name, _required(settings.routing_key_file), console, settings.url, settings, dedup_prefix=prefix
+                name, _required(settings.routing_key_file), context, settings.url, settings, dedup_prefix=prefix
             )
         case "slack":
-            return SlackDestination(name, _required(settings.url_file), console, settings)
+            return SlackDestination(name, _required(settings.url_file), context, settings)
         case "smtp":
-            return SmtpDestination(name, _required(settings.smtp), console)
+            return SmtpDestination(name, _required(settings.smtp), context)
         case "apprise":
-            return AppriseDestination(name, _required(settings.url_file), console)
+            return AppriseDestination(name, _required(settings.url_file), context)
 
 
 def _required(value: T | None) -> T:

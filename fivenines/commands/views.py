@@ -19,8 +19,10 @@ from rich.console import Group, RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
-from cfa.delivery.destinations.page_text import labelled_lines
 from cfa.incidents.incident import Incident as WholeIncident
+from cfa.incidents.notification import Notification
+from cfa.messages.compose import compose
+from cfa.messages.message import MessageContext
 from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
@@ -259,7 +261,7 @@ def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
     """Format an incident in full: the text of its page, who acknowledged it, what mutes it, and its timeline."""
     label = incident["severity"].upper() + ("" if incident["state"] == "open" else ", closed:")
     rows = [
-        *labelled_lines(WholeIncident.from_json(incident), incident["closed_reason"] or ""),
+        *_message_rows(WholeIncident.from_json(incident)),
         *((name.capitalize(), text) for name, text in _extra_rows(incident)),
         ("Incident", f"{incident['id']}  {incident['state']}  {format_scope(incident['scope'])}"),
     ]
@@ -267,6 +269,21 @@ def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
     lines = [f"{label} {incident_title(incident)}", *(f"{name:<12} {text}" for name, text in rows)]
     timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry)}") for entry in incident["timeline"])
     return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
+
+
+def _message_rows(incident: WholeIncident) -> list[tuple[str, str]]:
+    """Return the lines of the incident's message as of its last change."""
+    notification = Notification(
+        incident=incident,
+        notify="trigger" if incident.state == "open" else "resolve",
+        n=1,
+        destination="",
+        at=max((entry.at for entry in incident.timeline), default=incident.opened_at),
+        reason=incident.closed_reason or incident.reason,
+        labels={},
+    )
+    message = compose(notification, MessageContext(""))
+    return [("Status", message.lead), *message.services, *((fact.label, fact.text) for fact in message.facts)]
 
 
 def _extra_rows(incident: dict[str, Any]) -> list[tuple[str, str]]:

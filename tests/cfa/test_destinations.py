@@ -15,16 +15,17 @@ from cfa.config.destinations import Access
 from cfa.delivery.destinations.alert import fingerprint, webhook_body
 from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
 from cfa.delivery.destinations.log import LogDestination
-from cfa.delivery.destinations.page_text import NEXT_STEPS, headline, next_step, page_text
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.webhook import WebhookDestination
 from cfa.delivery.planning import alert_labels
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, serving
 from tests.ports import free_port
 
 CONSOLE = "http://console.test:8080"
+CONTEXT = MessageContext(CONSOLE)
 
 
 def notification(word: Any = "trigger", n: int = 1, one: Incident | None = None, at: float = EPOCH) -> Notification:
@@ -34,61 +35,22 @@ def notification(word: Any = "trigger", n: int = 1, one: Incident | None = None,
     )
 
 
-def test_the_first_ten_lines_of_a_page_answer_the_night_shift() -> None:
-    """What, since when, how much, how sure, where, who sees it, what the servers say, what to do, links: in ten lines."""
-    lines = page_text(notification(), CONSOLE).splitlines()
-    assert lines[0] == f"PAGE zone az1 · 2025-11-24 16:00:00Z · {notification().key}"
-    starts = ["What", "Since", "How much", "How sure", "Where", "Witnesses", "Servers say", "Do next", "Links"]
-    assert [line[:13].strip() for line in lines[1:10]] == starts
-    text = "\n".join(lines[:10])
-    for fact in (
-        "reads and writes",
-        "96 of 96",
-        "between 96 % and 100 %",
-        "az2-canary-1",
-        "az3-canary-1",
-        "shift traffic",
-        f"{CONSOLE}/incidents/i-one",
-    ):
-        assert fact in text
-    assert "connect_refused ×80, http_500 ×16" in lines[10]
-
-
-def test_the_advice_follows_the_scope_and_the_reasons() -> None:
-    """Every kind of scope has a next step; DNS and certificate failures have one of their own."""
-    for key, step in NEXT_STEPS:
-        assert next_step(incident(scope={key: "x"})) == step
-    assert "DNS records" in next_step(incident(scope={"endpoint": "fips"}, reasons={"dns_empty": 5}))
-    assert "renew" in next_step(incident(scope={"endpoint": "fips"}, reasons={"certificate_expired": 5}))
-    assert next_step(incident(scope={}, reasons={}))
-
-
-def test_a_resolved_page_says_how_long_it_took() -> None:
-    """The resolve's text has the end and the duration and asks nobody to do anything."""
-    over = incident(state="closed", closed_at=EPOCH + 58.5, closed_reason="recovered")
-    text = page_text(notification("resolve", one=over), CONSOLE)
-    assert text.startswith("RESOLVED")
-    assert page_text(notification("ticket", one=over), CONSOLE).startswith("TICKET OVER")
-    assert "after 60 s" in text
-    assert "nothing; it ended" in text
-
-
 async def test_the_log_holds_each_page_once_even_after_a_crash(tmp_path: Path) -> None:
     """A delivery repeated after kill -9 finds itself in the file."""
     path = tmp_path / "sub" / "pages.log"
     for _ in range(2):
-        log = LogDestination(path, CONSOLE)
+        log = LogDestination(path, CONTEXT)
         await log.send(notification(), EPOCH)
         await log.close()
-    log = LogDestination(path, CONSOLE)
+    log = LogDestination(path, CONTEXT)
     await log.send(notification("update", 2), EPOCH)
-    assert path.read_text().count(headline(notification())) == 1
-    assert path.read_text().count("Do next") == 2
+    assert path.read_text().splitlines().count("PAGE zone az1 · 2025-11-24 16:00:00Z · i-one/trigger/1") == 1
+    assert path.read_text().count(f"{CONSOLE}/incidents/i-one") == 2
 
 
 async def test_a_log_that_cannot_be_written_is_a_failed_delivery(tmp_path: Path) -> None:
     """The reason names the file."""
-    log = LogDestination(tmp_path, CONSOLE)
+    log = LogDestination(tmp_path, CONTEXT)
     with pytest.raises(DeliveryFailed, match=str(tmp_path)):
         await log.send(notification(), EPOCH)
 
@@ -99,7 +61,7 @@ async def test_a_webhook_gets_alertmanagers_body_and_the_token(tmp_path: Path) -
     token.write_text("s3cret\n")
     receiver = Receiver()
     async with serving(receiver.application()) as url:
-        hook = WebhookDestination("webhook", f"{url}/a", CONSOLE, Access(token_file=token))
+        hook = WebhookDestination("webhook", f"{url}/a", CONTEXT, Access(token_file=token))
         await hook.send(notification(), EPOCH)
         over = incident(state="closed", closed_at=EPOCH + 60)
         await hook.send(notification("resolve", one=over, at=EPOCH + 60), EPOCH + 60)
@@ -130,10 +92,10 @@ async def test_refusals_and_missing_tokens_are_failed_deliveries(tmp_path: Path)
     receiver = Receiver(status=500)
     async with serving(receiver.application()) as url:
         for hook, reason in (
-            (WebhookDestination("webhook", url, CONSOLE), "HTTP 500"),
-            (WebhookDestination("webhook", "http://127.77.7.1:1", CONSOLE), "Cannot connect"),
-            (WebhookDestination("webhook", "not a url", CONSOLE), "URL|url"),
-            (WebhookDestination("webhook", url, CONSOLE, Access(token_file=tmp_path / "none")), "none"),
+            (WebhookDestination("webhook", url, CONTEXT), "HTTP 500"),
+            (WebhookDestination("webhook", "http://127.77.7.1:1", CONTEXT), "Cannot connect"),
+            (WebhookDestination("webhook", "not a url", CONTEXT), "URL|url"),
+            (WebhookDestination("webhook", url, CONTEXT, Access(token_file=tmp_path / "none")), "none"),
         ):
             with pytest.raises(DeliveryFailed, match=reason):
                 await hook.send(notification(), EPOCH)
@@ -142,7 +104,7 @@ async def test_refusals_and_missing_tokens_are_failed_deliveries(tmp_path: Path)
 
 def test_labels_are_bounded_and_their_fingerprint_is_stable() -> None:
     """Neither counts nor times nor texts are labels."""
-    labels = webhook_body(notification(), CONSOLE)["commonLabels"]
+    labels = webhook_body(notification(), CONTEXT)["commonLabels"]
     assert labels == {
         "alertname": "CustomerFacingAlarm",
         "severity": "page",
@@ -204,7 +166,7 @@ async def test_a_real_alertmanager_fires_and_resolves_our_alert(tmp_path: Path) 
     receiver, now = Receiver(), time.time()
     one = incident(at=now - 5)
     async with serving(receiver.application()) as hook, alertmanager(tmp_path, hook) as url:
-        place = AlertmanagerDestination("alertmanager", url, CONSOLE)
+        place = AlertmanagerDestination("alertmanager", url, CONTEXT)
         await place.send(notification(one=one, at=now), now)
         await eventually(lambda: receiver.got)
         await place.send(notification("update", one=one, at=now), time.time())
@@ -219,6 +181,6 @@ async def test_a_real_alertmanager_fires_and_resolves_our_alert(tmp_path: Path) 
     assert alerts[0]["generatorURL"] == f"{CONSOLE}/incidents/i-one"
     assert alerts[0]["annotations"]["summary"] == one.summary
     assert receiver.got[0]["status"] == "firing"
-    assert receiver.got[0]["version"] == webhook_body(notification(), CONSOLE)["version"]
-    assert set(receiver.got[0]) <= set(webhook_body(notification(), CONSOLE))
-    assert set(receiver.got[0]["alerts"][0]) == set(webhook_body(notification(), CONSOLE)["alerts"][0])
+    assert receiver.got[0]["version"] == webhook_body(notification(), CONTEXT)["version"]
+    assert set(receiver.got[0]) <= set(webhook_body(notification(), CONTEXT))
+    assert set(receiver.got[0]["alerts"][0]) == set(webhook_body(notification(), CONTEXT)["alerts"][0])

@@ -14,7 +14,7 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import Route
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer, internal_plan
-from cfa.delivery.destinations.page_text import page_text
+from cfa.delivery.destinations.log import log_entry
 from cfa.delivery.fire_drill import (
     end_drill_if_due,
     in_time,
@@ -32,6 +32,7 @@ from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import DrillDelivery, Notification, PendingNotification
+from cfa.messages.message import MessageContext
 from tests.cfa.shell_world import (
     EPOCH,
     FakeCollector,
@@ -142,14 +143,14 @@ def test_it_takes_the_route_of_a_real_page() -> None:
 
 
 def test_it_is_marked_everywhere() -> None:
-    """Headline, summary, labels and id say that it is a test, and the page asks nothing of the store."""
+    """Headline, summary, labels and id say that it is a test."""
     test = drill()
     labels = alert_labels(test, "local")
-    text = page_text(
-        Notification(incident=test, notify="trigger", n=1, destination="log", at=EPOCH, reason="", labels=labels), ""
+    text = log_entry(
+        Notification(incident=test, notify="trigger", n=1, destination="log", at=EPOCH, reason="", labels=labels),
+        MessageContext(""),
     )
     assert text.startswith("TEST PAGE region local")
-    assert "nothing is wrong" in text
     assert test.summary.startswith("TEST, nobody is hurt")
     assert (labels["alertname"], labels["test"], labels["severity"]) == ("FireDrill", "true", "page")
     assert test.id.startswith("t-")

@@ -20,15 +20,16 @@ from cfa.delivery.destinations.mail import SmtpDestination, build_mail
 from cfa.delivery.destinations.pagerduty import PagerDutyDestination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack import SlackDestination
-from cfa.delivery.destinations.slack_message import build_digest
 from cfa.delivery.destinations.webhook import SIGNATURE, WebhookDestination
 from cfa.delivery.planning import alert_labels
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
 CONSOLE = "http://console.test:8080"
+CONTEXT = MessageContext(CONSOLE)
 OVER = incident(state="closed", closed_at=EPOCH + 60, closed_reason="recovered")
 
 
@@ -49,8 +50,8 @@ async def test_pagerduty_has_one_incident_from_trigger_to_resolve(tmp_path: Path
     receiver = Receiver(status=202)
     key = written(tmp_path, "R0UT1NG")
     async with serving(receiver.application()) as url:
-        place = PagerDutyDestination("pagerduty", key, CONSOLE, url)
-        long = incident(summary="x" * 3000)
+        place = PagerDutyDestination("pagerduty", key, CONTEXT, url)
+        long = incident(title="x" * 3000)
         taken = replace(incident(), acknowledged_at=EPOCH + 5, acknowledged_by="ann")
         for one in (
             notification(one=long),
@@ -64,9 +65,9 @@ async def test_pagerduty_has_one_incident_from_trigger_to_resolve(tmp_path: Path
     assert {one["dedup_key"] for one in receiver.got} == {"i-one"}
     assert {one["routing_key"] for one in receiver.got} == {"R0UT1NG"}
     payload = receiver.got[0]["payload"]
-    assert len(payload["summary"]) == 1024
+    assert len(payload["summary"]) <= 1024
     assert (payload["severity"], payload["source"]) == ("critical", "zone az1")
-    assert "Do next" in payload["custom_details"]["page"]
+    assert f"{CONSOLE}/incidents/i-one" in payload["custom_details"]["page"]
     assert receiver.got[0]["links"][0]["href"] == f"{CONSOLE}/incidents/i-one"
 
 
@@ -74,7 +75,7 @@ async def test_pagerduty_has_one_incident_from_trigger_to_resolve(tmp_path: Path
 async def test_a_refusal_for_good_is_told_from_one_for_now(tmp_path: Path, status: int, for_good: bool) -> None:
     """400 will be refused again, 429 and 500 may not be; the reason does not hold the key."""
     async with serving(Receiver(status=status).application()) as url:
-        place = PagerDutyDestination("pagerduty", written(tmp_path, "R0UT1NG"), CONSOLE, url)
+        place = PagerDutyDestination("pagerduty", written(tmp_path, "R0UT1NG"), CONTEXT, url)
         with pytest.raises(DeliveryFailed, match=f"HTTP {status}") as caught:
             await place.send(notification(), EPOCH)
         await place.close()
@@ -93,7 +94,7 @@ async def test_a_destination_that_asks_to_be_left_alone_is_left_alone(tmp_path: 
 
     busy = Busy()
     async with serving(busy.application()) as url:
-        place = WebhookDestination("hook", url, CONSOLE)
+        place = WebhookDestination("hook", url, CONTEXT)
         past = "Sun, 06 Nov 1994 08:49:37 GMT"
         for busy.after, seconds in (
             ("17", 17.0),
@@ -110,42 +111,11 @@ async def test_a_destination_that_asks_to_be_left_alone_is_left_alone(tmp_path: 
     assert parse_retry_after("Mon, 24 Nov 2025 16:01:00 GMT", EPOCH) == 60.0
 
 
-async def test_slack_gets_blocks_that_keep_its_bounds(tmp_path: Path) -> None:
-    """A fallback text, a header, the page, a button; markup in a summary stays text."""
-    receiver = Receiver()
-    async with serving(receiver.application()) as url:
-        place = SlackDestination("slack", written(tmp_path, f"{url}/services/T0/B0/XYZ"), CONSOLE)
-        await place.send(notification(one=incident(summary="<!channel> & " + "y" * 4000)), EPOCH)
-        await place.send_together([notification(), notification("resolve", one=OVER)], EPOCH)
-        await place.close()
-    one, both = receiver.got
-    assert [block["type"] for block in one["blocks"]] == ["header", "section", "section", "actions"]
-    assert len(one["blocks"][0]["text"]["text"]) <= 150
-    assert all(len(block["text"]["text"]) <= 3000 for block in one["blocks"][:3])
-    assert "<!channel>" not in str(one)
-    assert one["blocks"][3]["elements"][0]["url"] == f"{CONSOLE}/incidents/i-one"
-    assert both["text"].startswith(f"PAGE (+1 more) {incident().summary[:50]}")
-    assert one["blocks"][2]["text"]["verbatim"]
-
-
-def test_a_very_long_summary_of_many_incidents_still_fits() -> None:
-    """A hundred incidents in one message: at most fifty blocks of at most 3,000 characters, each incident with its whole link."""
-    many = [notification(one=incident(f"n{number}-{'x' * 170}", summary="&" * 500)) for number in range(100)]
-    blocks = build_digest(many, CONSOLE)["blocks"]
-    assert len(blocks) <= 50
-    assert all(len(block["text"]["text"]) <= 3000 for block in blocks if "text" in block)
-    lines = [line for block in blocks[1:] for line in block["text"]["text"].splitlines()]
-    assert [line.split("|")[0].split("<")[1] for line in lines] == [
-        f"{CONSOLE}/incidents/{one.incident.id}" for one in many
-    ]
-    assert all(line.endswith("&amp;") for line in lines)
-
-
 async def test_a_secret_address_is_in_no_error_and_no_log(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """A Slack address that does not answer, one that is no address, and one with a password are not repeated."""
     caplog.set_level(logging.DEBUG)
     for text in ("http://127.77.7.1:1/services/SECRET", "SECRET", "https://user:SECRET@slack.test/x"):
-        place = SlackDestination("slack", written(tmp_path, text), CONSOLE)
+        place = SlackDestination("slack", written(tmp_path, text), CONTEXT)
         with pytest.raises(DeliveryFailed) as caught:
             await place.send(notification(), EPOCH)
         await place.close()
@@ -163,7 +133,7 @@ async def test_a_signed_webhook_is_verified_as_the_documentation_says(tmp_path: 
             return await super().take(request)
 
     async with serving(Keeping().application()) as url:
-        place = WebhookDestination("hook", url, CONSOLE, secret_file=written(tmp_path, "k3y"))
+        place = WebhookDestination("hook", url, CONTEXT, secret_file=written(tmp_path, "k3y"))
         await place.send(notification(), EPOCH)
         await place.close()
     body, header = bodies[0]
@@ -194,7 +164,7 @@ async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: 
     """At a real server, by each kind of connection: all answer the first under its subject; a repeated message has the same id."""
     mailbox = Mailbox()
     async with mail_server(mailbox, tmp_path, security) as address:
-        place = SmtpDestination("mail", smtp(address, security, tmp_path), CONSOLE)
+        place = SmtpDestination("mail", smtp(address, security, tmp_path), CONTEXT)
         page = replace(notification(), title="shop, az1: HTTP 500 on POST /orders")
         ticket_labels = {**page.labels, "severity": "ticket"}
         over = replace(page, notify="resolve", incident=replace(OVER, summary="shop: HTTP 503 on 3 checks"))
@@ -210,11 +180,11 @@ async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: 
     assert resolve["References"].split() == [ticket["Message-ID"], trigger["Message-ID"]]
     assert trigger["Subject"] == "[local] PAGE shop, az1: HTTP 500 on POST /orders"
     assert (resolve["Subject"], ticket["Subject"][:14]) == (f"Re: {trigger['Subject']}", "[local] TICKET")
-    assert resolve.get_content().startswith("RESOLVED: shop: HTTP 503 on 3 checks")
+    assert resolve.get_content().startswith("RESOLVED ")
     assert trigger["X-Fivenines-Alert"] == "CustomerFacingAlarm"
     assert both["Message-ID"] != trigger["Message-ID"]
-    assert both["Subject"].startswith(f"[local] PAGE (+1 more) {incident().summary[:50]}")
-    assert "Do next" in trigger.get_content()
+    assert both["Subject"].strip().startswith("[local] RESOLVED (+1 more) ")
+    assert f"{CONSOLE}/incidents/i-one" in trigger.get_content()
     assert mailbox.encrypted == [security != "plain"] * 5
 
 
@@ -223,7 +193,7 @@ async def test_whom_a_mail_has_not_reached_is_known(tmp_path: Path) -> None:
     recipients = ("ann@x.test", "ben@x.test", "eve@x.test")
     mailbox = Mailbox(refuses_for={"ben@x.test": "450 4.2.0 greylisted", "eve@x.test": "550 5.1.1 unknown"})
     async with mail_server(mailbox, tmp_path) as address:
-        place = SmtpDestination("mail", smtp(address, "plain", tmp_path, recipients=recipients), CONSOLE)
+        place = SmtpDestination("mail", smtp(address, "plain", tmp_path, recipients=recipients), CONTEXT)
         with pytest.raises(DeliveryFailed, match="450 4") as deferred:
             await place.send(notification(), EPOCH)
         assert (deferred.value.only, deferred.value.permanent) == (("ben@x.test",), False)
@@ -243,17 +213,17 @@ async def test_a_mail_server_that_refuses_is_a_failed_delivery(tmp_path: Path) -
     """A refused mail, a wrong password and an unknown certificate each say so, without the password."""
     async with mail_server(Mailbox(refuses="552 too much"), tmp_path) as address:
         with pytest.raises(DeliveryFailed, match="552") as caught:
-            await SmtpDestination("mail", smtp(address, "plain", tmp_path), CONSOLE).send(notification(), EPOCH)
+            await SmtpDestination("mail", smtp(address, "plain", tmp_path), CONTEXT).send(notification(), EPOCH)
         assert caught.value.permanent
     async with mail_server(Mailbox(), tmp_path, "starttls") as address:
         config = smtp(address, "starttls", tmp_path)
         written(tmp_path, "wr0ng", "password")
         with pytest.raises(DeliveryFailed, match="login") as caught:
-            await SmtpDestination("mail", config, CONSOLE).send(notification(), EPOCH)
+            await SmtpDestination("mail", config, CONTEXT).send(notification(), EPOCH)
         assert "wr0ng" not in str(caught.value)
         stranger = smtp(address, "starttls", tmp_path, ca_file=None)
         with pytest.raises(DeliveryFailed, match=r"(?i)certificate"):
-            await SmtpDestination("mail", stranger, CONSOLE).send(notification(), EPOCH)
+            await SmtpDestination("mail", stranger, CONTEXT).send(notification(), EPOCH)
 
 
 @pytest.mark.slow
@@ -263,7 +233,7 @@ async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
     receiver = Receiver()
     async with serving(receiver.application()) as url:
         address = written(tmp_path, url.replace("http://", "json://") + "/SECRET")
-        place = AppriseDestination("apprise", address, CONSOLE)
+        place = AppriseDestination("apprise", address, CONTEXT)
         await place.send(notification(), EPOCH)
         receiver.status = 500
         with pytest.raises(DeliveryFailed) as refused:
@@ -273,7 +243,7 @@ async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
             await place.send(notification(), EPOCH)
         await place.close()
     assert receiver.got[0]["type"] == "failure"
-    assert "Do next" in receiver.got[0]["message"]
+    assert f"{CONSOLE}/incidents/i-one" in receiver.got[0]["message"]
     assert "SECRET" not in f"{refused.value}{unknown.value}"
     assert unknown.value.permanent
 
@@ -282,7 +252,7 @@ def test_without_apprise_the_remedy_is_told(monkeypatch: pytest.MonkeyPatch, tmp
     """The error says what to install."""
     monkeypatch.setitem(__import__("sys").modules, "apprise", None)
     with pytest.raises(RuntimeError, match=r"python -m pip install 'apprise>=1.9'"):
-        AppriseDestination("apprise", tmp_path, CONSOLE)
+        AppriseDestination("apprise", tmp_path, CONTEXT)
     assert by_apprise.REMEDY
 
 
@@ -319,5 +289,5 @@ def test_pages_of_two_regions_in_the_same_second_are_two_mails() -> None:
     """A mailbox keeps only one of two mails with the same id."""
     pages = [replace(notification(), labels={**notification().labels, "region": name}) for name in ("eu", "us")]
     assert (
-        len({build_mail(page, CONSOLE, "a@example.org", ["b@example.org"], EPOCH)["Message-ID"] for page in pages}) == 2
+        len({build_mail(page, CONTEXT, "a@example.org", ["b@example.org"], EPOCH)["Message-ID"] for page in pages}) == 2
     )

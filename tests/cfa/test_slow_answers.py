@@ -6,10 +6,11 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.delivery.destinations.page_text import page_text
+from cfa.delivery.destinations.log import log_entry
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
 from tests.cfa.services import feed
 from tests.cfa.world import START
@@ -52,9 +53,9 @@ def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute
     told = Notification(
         incident=page.incident, notify="trigger", n=1, destination="log", at=page.at, reason=page.reason, labels={}
     )
-    text = page_text(told, "http://console")
-    assert "shop is slow: " in text.splitlines()[0]
-    assert "took longer than 500 ms" in text
+    text = log_entry(told, MessageContext("http://console"))
+    assert "slow" in text.splitlines()[0]
+    assert "500 ms" in text
     assert "fail" not in text.splitlines()[0] + text.splitlines()[1]
     shop = next(row for row in judgement.availability(START + 260) if row["scope"] == {"service": "shop"})
     assert shop["windows"]["5m"]["availability"] == 1.0

@@ -17,7 +17,7 @@ from cfa.delivery.destinations.webhook import WebhookDestination
 from cfa.delivery.heartbeat import HeartbeatSender as Sender
 from tests.cfa.mail_server import certificate
 from tests.cfa.shell_world import EPOCH, serving
-from tests.cfa.test_more_destinations import CONSOLE, notification, written
+from tests.cfa.test_more_destinations import CONTEXT, notification, written
 
 
 class Door:
@@ -47,7 +47,7 @@ async def test_an_alertmanager_is_reached_by_login_and_by_an_address_in_a_file(t
     door = Door()
     async with serving(door.application()) as url:
         for address in (url, f"{url}/", written(tmp_path, url), written(tmp_path, f"{url}/api/v2/alerts", "whole")):
-            place = AlertmanagerDestination("am", address, CONSOLE, login)
+            place = AlertmanagerDestination("am", address, CONTEXT, login)
             await place.send(notification(), EPOCH)
             await place.close()
     shown = f"Basic {b64encode('fivenines:pass:wörd'.encode()).decode()}"
@@ -60,7 +60,7 @@ async def test_mimirs_alertmanager_is_told_the_tenant() -> None:
     async with serving(door.application()) as url:
         for tenant in ("team-a", ""):
             configured = Destination(kind="alertmanager", url=f"{url}/alertmanager", tenant=tenant)
-            place = AlertmanagerDestination("am", configured.url, CONSOLE, configured)
+            place = AlertmanagerDestination("am", configured.url, CONTEXT, configured)
             await place.send(notification(), EPOCH)
             await place.close()
     assert (door.asked[0][0], door.tenants) == ("/alertmanager/api/v2/alerts", ["team-a", None])
@@ -79,10 +79,10 @@ async def test_a_receiver_that_asks_for_a_certificate_gets_ours(tmp_path: Path) 
     await site.start()
     url = f"https://127.77.7.1:{runner.addresses[0][1]}/"
     try:
-        stranger = WebhookDestination("hook", url, CONSOLE, Access(ca_file=pem))
+        stranger = WebhookDestination("hook", url, CONTEXT, Access(ca_file=pem))
         with pytest.raises(DeliveryFailed):
             await stranger.send(notification(), EPOCH)
-        known = WebhookDestination("hook", url, CONSOLE, Access(ca_file=pem, certificate_file=pem, key_file=key))
+        known = WebhookDestination("hook", url, CONTEXT, Access(ca_file=pem, certificate_file=pem, key_file=key))
         await known.send(notification(), EPOCH)
         await stranger.close()
         await known.close()
@@ -96,7 +96,7 @@ async def test_pages_leave_through_the_proxy_of_the_environment(monkeypatch: pyt
     door = Door()
     async with serving(door.application()) as url:
         monkeypatch.setenv("http_proxy", url)
-        place = WebhookDestination("hook", "http://hooks.example.test/page", CONSOLE)
+        place = WebhookDestination("hook", "http://hooks.example.test/page", CONTEXT)
         await place.send(notification(), EPOCH)
     monkeypatch.setenv("http_proxy", "http://user:SECRET@127.77.7.1:1")
     with pytest.raises(DeliveryFailed) as caught:

@@ -4,9 +4,10 @@ import datetime as dt
 import hashlib
 from typing import Any
 
-from cfa.delivery.destinations.page_text import page_text
-from cfa.incidents.incident import Incident
+from cfa.delivery.destinations.layout import message_of, printable
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
+from cfa.messages.view import incident_view
 
 NEVER = "0001-01-01T00:00:00Z"
 """Alertmanager's end time for an alert that is still firing."""
@@ -17,17 +18,15 @@ def rfc3339(at: float) -> str:
     return dt.datetime.fromtimestamp(at, tz=dt.UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-def incident_url(console_url: str, incident: Incident) -> str:
-    """Return the URL of the incident in the console."""
-    return f"{console_url.rstrip('/')}/incidents/{incident.id}"
-
-
-def annotations(notification: Notification, console_url: str) -> dict[str, str]:
-    """Return the alert's annotations: the one-line summary, the full page text and the reason."""
+def annotations(notification: Notification, context: MessageContext) -> dict[str, str]:
+    """Return the alert's annotations. ``runbook_url`` is the name that Prometheus rules conventionally use."""
+    message = message_of(notification, context)
     return {
-        "summary": notification.incident.summary,
-        "description": page_text(notification, console_url),
+        "summary": printable(notification.incident.summary),
+        "title": message.title,
+        "description": message.text,
         "reason": notification.reason,
+        **({"runbook_url": message.runbook.url} if message.runbook else {}),
     }
 
 
@@ -37,22 +36,22 @@ def fingerprint(labels: dict[str, str]) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
-def build_alert(notification: Notification, console_url: str, ends_at: float) -> dict[str, Any]:
+def build_alert(notification: Notification, context: MessageContext, ends_at: float) -> dict[str, Any]:
     """Build one element of ``POST /api/v2/alerts``. ``ends_at`` is in the future while the incident is open."""
     return {
         "labels": notification.labels,
-        "annotations": annotations(notification, console_url),
+        "annotations": annotations(notification, context),
         "startsAt": rfc3339(min(notification.incident.opened_at, ends_at)),
         "endsAt": rfc3339(ends_at),
-        "generatorURL": incident_url(console_url, notification.incident),
+        "generatorURL": context.incident_url(notification.incident.id),
     }
 
 
-def webhook_body(notification: Notification, console_url: str, dedup_prefix: str = "") -> dict[str, Any]:
+def webhook_body(notification: Notification, context: MessageContext, dedup_prefix: str = "") -> dict[str, Any]:
     """Build Alertmanager's webhook body, version "4", so that existing receivers work, with ``incident`` added."""
     status = "resolved" if notification.is_end else "firing"
     ends_at = rfc3339(notification.incident.closed_at or notification.at) if notification.is_end else NEVER
-    entry = {**build_alert(notification, console_url, notification.at), "status": status, "endsAt": ends_at}
+    entry = {**build_alert(notification, context, notification.at), "status": status, "endsAt": ends_at}
     entry["fingerprint"] = fingerprint(notification.labels)
     group = {name: notification.labels[name] for name in ("alertname", "incident")}
     return {
@@ -64,9 +63,9 @@ def webhook_body(notification: Notification, console_url: str, dedup_prefix: str
         "groupLabels": group,
         "commonLabels": notification.labels,
         "commonAnnotations": entry["annotations"],
-        "externalURL": console_url,
+        "externalURL": context.console_url,
         "alerts": [entry],
         "notify": notification.notify,
         "notice": dedup_prefix + notification.key,
-        "incident": notification.incident.to_json(),
+        "incident": incident_view(notification.incident),
     }

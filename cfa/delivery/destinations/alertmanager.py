@@ -6,6 +6,7 @@ from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.alert import build_alert
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 
 ALERTS = "/api/v2/alerts"
 RESEND_SECONDS = 60.0
@@ -19,16 +20,16 @@ class AlertmanagerDestination:
 
     refresh_seconds: float | None = RESEND_SECONDS
 
-    def __init__(self, name: str, url: str | Path, console_url: str, access: Access = NO_CREDENTIALS) -> None:
+    def __init__(self, name: str, url: str | Path, context: MessageContext, access: Access = NO_CREDENTIALS) -> None:
         self.name = name
-        self._console_url = console_url
+        self._context = context
         self._poster = JsonPoster(url, access, ALERTS)
 
     async def send(self, notification: Notification, now: float) -> None:
         """Post the alert, ending it if the incident is over and extending it otherwise. Raises ``DeliveryFailed``."""
         over_at = min(now, notification.incident.closed_at or now)
         ends_at = over_at if notification.is_end else now + ENDS_AHEAD_SECONDS
-        await self._poster.post([build_alert(notification, self._console_url, ends_at)])
+        await self._poster.post([build_alert(notification, self._context, ends_at)])
 
     async def close(self) -> None:
         """Close the HTTP connections."""

@@ -13,13 +13,12 @@ from pathlib import Path
 from typing import Any
 
 from cfa.delivery.destinations.http import read_secret
-from cfa.delivery.destinations.page_text import headline, page_text
+from cfa.delivery.destinations.layout import digest_entries, digest_headline, message_of, tone_of
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.destinations.slack_message import sort_by_urgency, title_of
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 
 REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=1.9'"
-TYPES = {"trigger": "failure", "update": "warning", "ticket": "info"}
 
 
 class MissingPackage(RuntimeError):
@@ -40,26 +39,27 @@ class AppriseDestination:
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, url_file: Path, console_url: str) -> None:
+    def __init__(self, name: str, url_file: Path, context: MessageContext) -> None:
         """Create the destination. Raises :class:`MissingPackage` if Apprise is not installed."""
         self.name = name
         self._url_file = url_file
-        self._console_url = console_url
+        self._context = context
         self._library = import_apprise()
         logging.getLogger("apprise").setLevel(logging.CRITICAL)  # it logs addresses, which are secrets
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Send one message. Raises ``DeliveryFailed``."""
-        await self._notify(
-            headline(notification), page_text(notification, self._console_url), _notify_type(notification)
-        )
+        message = message_of(notification, self._context)
+        await self._notify(message.first_line, message.body, tone_of(notification))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
         """Send several notifications as one message. Raises ``DeliveryFailed``."""
-        rows = sort_by_urgency(notifications)
-        lines = "\n".join(f"{headline(row)}\n  {row.incident.summary}" for row in rows)
-        await self._notify(title_of(*rows), lines, _notify_type(rows[0]))
+        entries = digest_entries(notifications, self._context)
+        headline = digest_headline(entries)
+        await self._notify(
+            headline.message.first_line, "\n".join(entry.message.first_line for entry in entries), headline.tone
+        )
 
     async def _notify(self, title: str, body: str, kind: str) -> None:
         address = read_secret(self._url_file)
@@ -77,7 +77,3 @@ class AppriseDestination:
     async def close(self) -> None:
         """Shut down the worker thread."""
         self._thread.shutdown(wait=False, cancel_futures=True)
-
-
-def _notify_type(notification: Notification) -> str:
-    return "success" if notification.is_end else TYPES[notification.notify]

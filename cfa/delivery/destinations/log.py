@@ -1,13 +1,15 @@
 """The built-in ``log`` destination: append each page's text to a file and write it to the process log (shell)."""
 
 import asyncio
+import datetime as dt
 import logging
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cfa.delivery.destinations.page_text import headline, page_text
+from cfa.delivery.destinations.layout import message_of, printable
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import LOG, Notification
+from cfa.messages.message import MessageContext
 
 logger = logging.getLogger("cfa.pages")
 
@@ -23,18 +25,18 @@ class LogDestination:
 
     refresh_seconds: float | None = None
 
-    def __init__(self, path: Path, console_url: str, name: str = LOG) -> None:
+    def __init__(self, path: Path, context: MessageContext, name: str = LOG) -> None:
         self.name = name
         self._path = path
-        self._console_url = console_url
+        self._context = context
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-pages")
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Append the page. Raises :class:`DeliveryFailed` if the file cannot be written."""
-        text = page_text(notification, self._console_url)
+        text = log_entry(notification, self._context)
         try:
             loop = asyncio.get_running_loop()
-            written = await loop.run_in_executor(self._thread, _append_once, self._path, headline(notification), text)
+            written = await loop.run_in_executor(self._thread, _append_once, self._path, _stamp(notification), text)
         except OSError as error:
             raise DeliveryFailed(f"{self._path}: {error.strerror or error}") from error
         if written:
@@ -45,12 +47,29 @@ class LogDestination:
         self._thread.shutdown(wait=False)
 
 
-def _append_once(path: Path, first_line: str, text: str) -> bool:
+def log_entry(notification: Notification, context: MessageContext) -> str:
+    """Return a notification's text in the log. Scripts parse its first line: ``HEADING subject · TIME · KEY``.
+
+    The subject is the title for services. Otherwise it is the scope, and the title follows on the next line.
+    """
+    incident, message = notification.incident, message_of(notification, context)
+    if incident.is_about_services or incident.finding == "slow":
+        return f"{message.heading} {message.title}{_stamp(notification)}\n{message.body}"
+    scope = ", ".join(f"{key.replace('_', ' ')} {value}" for key, value in incident.scope.items()) or "scope unknown"
+    return f"{message.heading} {printable(scope)}{_stamp(notification)}\n{message.title}\n{message.body}"
+
+
+def _stamp(notification: Notification) -> str:
+    """Return the end of the first line, which identifies the notification even if its title has been changed."""
+    return f" · {dt.datetime.fromtimestamp(notification.at, tz=dt.UTC):%Y-%m-%d %H:%M:%S}Z · {notification.key}"
+
+
+def _append_once(path: Path, stamp: str, text: str) -> bool:
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("a+b") as file:
         end = file.seek(0, 2)
         file.seek(max(0, end - TAIL_BYTES))
-        if (first_line + "\n").encode() in file.read():
+        if f"{stamp}\n".encode() in file.read():
             return False
         file.write((text + "\n\n").encode())
     return True

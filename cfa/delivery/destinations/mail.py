@@ -24,10 +24,10 @@ import aiosmtplib
 
 from cfa.config.destinations import SmtpConfig
 from cfa.delivery.destinations.http import read_secret
-from cfa.delivery.destinations.page_text import describe_scope, heading, headline, page_text
+from cfa.delivery.destinations.layout import digest_entries, digest_headline, message_of, printable
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.destinations.slack_message import sort_by_urgency, title_of
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 from fivenines_core.io.client_tls import client_tls
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
@@ -43,21 +43,21 @@ class SmtpDestination:
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, config: SmtpConfig, console_url: str) -> None:
+    def __init__(self, name: str, config: SmtpConfig, context: MessageContext) -> None:
         self.name = name
         self._config = config
-        self._console_url = console_url
+        self._context = context
 
     async def send(self, notification: Notification, now: float) -> str | None:
         """Send one mail. Raises ``DeliveryFailed``."""
         config = self._config
-        message = build_mail(notification, self._console_url, config.sender, config.recipients, now)
+        message = build_mail(notification, self._context, config.sender, config.recipients, now)
         return await self._post(message, notification.only)
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
         """Send several notifications as one mail. Raises ``DeliveryFailed``."""
         config = self._config
-        message = build_digest(notifications, self._console_url, config.sender, config.recipients, now)
+        message = build_digest(notifications, self._context, config.sender, config.recipients, now)
         return await self._post(message, notifications[0].only)
 
     async def _post(self, message: EmailMessage, only: tuple[str, ...]) -> str | None:
@@ -136,7 +136,7 @@ def message_id(sender: str, key: str) -> str:
 
 
 def build_mail(
-    notification: Notification, console_url: str, sender: str, recipients: Sequence[str], now: float
+    notification: Notification, context: MessageContext, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
     """Build the mail for one notification.
 
@@ -151,13 +151,15 @@ def build_mail(
     if parent_ids:
         message["In-Reply-To"] = parent_ids[-1]
         message["References"] = " ".join(parent_ids)
-    subject = f"[{labels['region']}] {title_of(notification)}"
+    content = message_of(notification, context)
+    urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
+    subject = f"[{labels['region']}] {urgency} {printable(notification.title) or content.title}"
     message["Subject"] = one_line(subject if message["Message-ID"] in root_ids else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
     message["X-Fivenines-Alert"] = notification.labels["alertname"]
     if notification.notify == "trigger":
         message["Importance"] = "high"
-    message.set_content(f"{heading(notification)}: {incident.summary}\n\n{page_text(notification, console_url)}\n")
+    message.set_content(content.text)
     return message
 
 
@@ -167,24 +169,20 @@ def _thread_root_keys(incident: str) -> tuple[str, str]:
 
 
 def build_digest(
-    notifications: Sequence[Notification], console_url: str, sender: str, recipients: Sequence[str], now: float
+    notifications: Sequence[Notification], context: MessageContext, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
     """Build one mail with the full text of several notifications, pages first.
 
     It is not a reply to any earlier mail, because that would join the incidents' threads.
     """
-    rows = sort_by_urgency(notifications)
+    rows, entries = notifications, digest_entries(notifications, context)
     region = rows[0].labels["region"]
     message = new_message(sender, recipients, now)
-    message["Subject"] = one_line(f"[{region}] {title_of(*rows)}")
+    message["Subject"] = one_line(f"[{region}] {digest_headline(entries).message.first_line}")
     message["Message-ID"] = message_id(sender, "\n".join((*sorted(row.key for row in rows), region, *recipients)))
     if any(row.notify == "trigger" for row in rows):
         message["Importance"] = "high"
-    overview = "\n".join(
-        f"{headline(row)}\n  {describe_scope(row.incident.scope)}: {row.incident.summary}" for row in rows
-    )
-    full_text = "\n\n".join(page_text(row, console_url) for row in rows)
-    message.set_content(f"{overview}\n\n{full_text}\n")
+    message.set_content("\n\n\n".join(entry.message.text for entry in entries))
     return message
 
 

@@ -9,10 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access
-from cfa.delivery.destinations.alert import incident_url, rfc3339
+from cfa.delivery.destinations.alert import rfc3339
 from cfa.delivery.destinations.http import JsonPoster, read_secret
-from cfa.delivery.destinations.page_text import page_text
+from cfa.delivery.destinations.layout import message_of, shorten
 from cfa.incidents.notification import Notification
+from cfa.messages.message import Message, MessageContext
 
 
 class PagerDutyDestination:
@@ -24,7 +25,7 @@ class PagerDutyDestination:
         self,
         name: str,
         routing_key_file: Path,
-        console_url: str,
+        context: MessageContext,
         url: str = "",
         access: Access = NO_CREDENTIALS,
         *,
@@ -32,14 +33,14 @@ class PagerDutyDestination:
     ) -> None:
         self.name = name
         self._key_file = routing_key_file
-        self._console_url = console_url
+        self._context = context
         self._dedup_prefix = dedup_prefix
         self._poster = JsonPoster(url or PAGERDUTY_URL, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Send one event. Raises ``DeliveryFailed``."""
         await self._poster.post(
-            build_event(notification, self._console_url, read_secret(self._key_file), self._dedup_prefix)
+            build_event(notification, self._context, read_secret(self._key_file), self._dedup_prefix)
         )
 
     async def close(self) -> None:
@@ -62,20 +63,22 @@ def event_action(notification: Notification) -> str:
 
 
 def build_event(
-    notification: Notification, console_url: str, routing_key: str, dedup_prefix: str = ""
+    notification: Notification, context: MessageContext, routing_key: str, dedup_prefix: str = ""
 ) -> dict[str, Any]:
     """Build the body of ``POST /v2/enqueue``."""
-    incident = notification.incident
+    incident, message = notification.incident, message_of(notification, context)
     body: dict[str, Any] = {
         "routing_key": routing_key,
         "event_action": event_action(notification),
         "dedup_key": (dedup_prefix + incident.id)[:MAX_KEY_CHARS],
         "client": "fivenines",
-        "client_url": incident_url(console_url, incident),
+        "client_url": message.link.url,
     }
     if body["event_action"] == "trigger":
         body["payload"] = {
-            "summary": incident.summary[:MAX_SUMMARY_CHARS],
+            "summary": shorten(
+                f"{message.heading} {message.title}" if incident.is_test else message.title, MAX_SUMMARY_CHARS
+            ),
             "source": ", ".join(f"{kind} {name}" for kind, name in incident.scope.items())
             or notification.labels["region"],
             "severity": SEVERITIES[incident.severity],
@@ -83,7 +86,17 @@ def build_event(
             "component": ", ".join(incident.operations) or incident.category,
             "group": notification.labels["region"],
             "class": notification.labels["alertname"],
-            "custom_details": {"page": page_text(notification, console_url)[:MAX_TEXT_CHARS], **notification.labels},
+            "custom_details": {**_details(message), **notification.labels},
         }
-        body["links"] = [{"href": incident_url(console_url, incident), "text": "the incident in the console"}]
+        body["links"] = [{"href": link.url, "text": link.label} for link in message.links]
     return body
+
+
+def _details(message: Message) -> dict[str, Any]:
+    """Return a field for each part of the message, and all of it in ``page``, which event rules may match."""
+    details: dict[str, Any] = {"Status": message.lead}
+    if message.services:
+        details["Services"] = [f"{row.service}: {row.text}" for row in message.services]
+    for label, text, _ in message.facts:
+        details[label] = shorten(f"{details[label]}\n{text}" if label in details else text, MAX_TEXT_CHARS)
+    return details | {"page": shorten(message.text, MAX_TEXT_CHARS)}

@@ -5,8 +5,10 @@ from pathlib import Path
 
 from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.http import JsonPoster
-from cfa.delivery.destinations.slack_message import build_digest, build_message
+from cfa.delivery.destinations.layout import Entry, digest_entries, message_of
+from cfa.delivery.destinations.slack_message import MAX_DIGEST_ENTRIES, build_digest, build_message
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 
 
 class SlackDestination:
@@ -14,18 +16,20 @@ class SlackDestination:
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, url_file: Path, console_url: str, access: Access = NO_CREDENTIALS) -> None:
+    def __init__(self, name: str, url_file: Path, context: MessageContext, access: Access = NO_CREDENTIALS) -> None:
         self.name = name
-        self._console_url = console_url
+        self._context = context
         self._poster = JsonPoster(url_file, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Post one message. Raises ``DeliveryFailed``."""
-        await self._poster.post(build_message(notification, self._console_url))
+        await self._poster.post(build_message(Entry(notification, message_of(notification, self._context))))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
         """Post several notifications as one message. Raises ``DeliveryFailed``."""
-        await self._poster.post(build_digest(notifications, self._console_url))
+        entries = digest_entries(notifications, self._context)
+        for start in range(0, len(entries), MAX_DIGEST_ENTRIES):
+            await self._poster.post(build_digest(entries[start : start + MAX_DIGEST_ENTRIES]))
 
     async def close(self) -> None:
         """Close the HTTP connections."""

@@ -1,81 +1,97 @@
-"""Format notifications as a Slack message: a plain fallback text, and blocks that are readable on a phone (pure).
+"""Lay out messages as Slack blocks (pure).
 
-API limits: 50 blocks, 150 characters in a header and 3,000 in a section
-(https://docs.slack.dev/reference/block-kit/blocks).
+Slack's ``mrkdwn`` has no way to escape ``*``, ``_`` or a backtick, so text from users and services goes only into
+``plain_text`` and ``rich_text`` elements, which Slack does not parse. It rejects a message with an empty text or one
+beyond a limit (https://docs.slack.dev/reference/block-kit/blocks).
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 from typing import Any
 
-from cfa.delivery.destinations.alert import incident_url
-from cfa.delivery.destinations.page_text import headline, page_text
-from cfa.incidents.notification import Notification
+from cfa.delivery.destinations.layout import SYMBOLS, Entry, digest_headline, shorten
+from cfa.messages.message import Fact, Link
 
-MAX_HEADER_CHARS, MAX_SECTION_CHARS, MAX_SUMMARY_CHARS = 150, 2900, 200
-EMOJI = {"trigger": ":red_circle:", "update": ":large_orange_circle:", "ticket": ":ticket:"}
+MAX_SECTION_CHARS, MAX_FIELD_CHARS, MAX_BUTTON_CHARS, MAX_URL_CHARS = 3000, 2000, 75, 3000
+ROWS_PER_SECTION = 5
+"""A section holds ten fields, and a row takes two."""
+MAX_DIGEST_ENTRIES = 20
+"""With two blocks for each entry, a digest stays below Slack's 50 blocks."""
 
-
-def escape(text: str, limit: int = MAX_SECTION_CHARS) -> str:
-    """Escape the three characters that Slack treats as markup, and truncate without splitting an entity."""
-    safe = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-    return re.sub(r"&\w*$", "", safe[:limit])
+Block = dict[str, Any]
 
 
-def _emoji(notification: Notification) -> str:
-    return ":large_green_circle:" if notification.is_end else EMOJI[notification.notify]
-
-
-def build_message(notification: Notification, console_url: str) -> dict[str, Any]:
-    """Build the message for one notification: a headline, the page text and a button to the console."""
-    first, *lines = page_text(notification, console_url).splitlines()
-    body = escape("\n".join(lines))
-    return {
-        "text": escape(f"{headline(notification)}\n{notification.incident.summary}"),
-        "blocks": [
-            {"type": "header", "text": {"type": "plain_text", "text": first[:MAX_HEADER_CHARS], "emoji": False}},
-            _section(f"{_emoji(notification)} *{escape(notification.incident.summary, 1000)}*"),
-            _section(f"```{body}```"),
-            _button(notification, console_url),
-        ],
-    }
-
-
-def build_digest(notifications: Sequence[Notification], console_url: str) -> dict[str, Any]:
-    """Build one message for several notifications: a line for each, pages first."""
-    title = title_of(*sort_by_urgency(notifications))[:MAX_HEADER_CHARS]
-    lines = [
-        f"{_emoji(notification)} <{incident_url(console_url, notification.incident)}|{escape(notification.key)}> {escape(notification.incident.summary, MAX_SUMMARY_CHARS)}"
-        for notification in sort_by_urgency(notifications)
+def build_message(entry: Entry) -> dict[str, Any]:
+    """Build the message of one notification: header, lead, services, facts and buttons."""
+    message = entry.message
+    buttons = [_button(link) for link in (message.link, message.runbook) if link and len(link.url) <= MAX_URL_CHARS]
+    blocks = [
+        _header(entry),
+        *([{"type": "section", "text": _plain(message.lead, MAX_SECTION_CHARS)}] if message.lead else []),
+        *_table(message.services),
+        *_facts(message.facts),
+        *([{"type": "actions", "elements": buttons}] if buttons else []),
     ]
-    sections = [""]
-    for line in lines:
-        if len(sections[-1]) + len(line) >= MAX_SECTION_CHARS:
-            sections.append("")
-        sections[-1] += f"{line}\n"
-    header = {"type": "header", "text": {"type": "plain_text", "text": title}}
-    return {"text": escape(title), "blocks": [header, *map(_section, sections)]}
+    return _payload(message.first_line, blocks)
 
 
-def _section(text: str) -> dict[str, Any]:
-    """Build a text block. ``verbatim`` stops an @here in a service's response from becoming a mention."""
-    return {"type": "section", "text": {"type": "mrkdwn", "text": text, "verbatim": True}}
+def build_digest(entries: Sequence[Entry]) -> dict[str, Any]:
+    """Build one message for several notifications: each one's first line as a link to its incident, and its lead."""
+    blocks: list[Block] = []
+    for entry in entries:
+        message = entry.message
+        line = [
+            {"type": "text", "text": f"{SYMBOLS[entry.tone]} "},
+            {"type": "link", "url": message.link.url, "text": message.first_line, "style": {"bold": True}},
+        ]
+        blocks.append({"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": line}]})
+        if message.lead:
+            blocks.append({"type": "context", "elements": [_plain(message.lead, MAX_FIELD_CHARS)]})
+    return _payload(digest_headline(entries).message.first_line, blocks)
 
 
-def title_of(first: Notification, *more: Notification) -> str:
-    """Return a title with severity, service and failure. For several notifications, it describes the first."""
-    urgency = "RESOLVED" if more and first.is_end else first.labels["severity"].upper()
-    others = f" (+{len(more)} more)" if more else ""
-    return f"{'TEST ' if first.incident.is_test else ''}{urgency}{others} {first.title or first.incident.summary}"
+def _payload(first_line: str, blocks: list[Block]) -> dict[str, Any]:
+    """Slack shows ``text`` only in push notifications, and reads ``<...>`` in it as a mention or a link."""
+    text = first_line.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    return {"text": text, "mrkdwn": False, "unfurl_links": False, "blocks": blocks}
 
 
-def sort_by_urgency(notifications: Sequence[Notification]) -> list[Notification]:
-    """Sort notifications: new pages, then resolves, then updates and tickets, each group by time."""
-    rank = {"trigger": 0, "resolve": 1, "update": 2, "ticket": 3}
-    return sorted(notifications, key=lambda notification: (rank[notification.notify], notification.at))
+def _plain(text: str, max_chars: int) -> Block:
+    return {"type": "plain_text", "text": shorten(text, max_chars) or "-", "emoji": False}
 
 
-def _button(notification: Notification, console_url: str) -> dict[str, Any]:
-    url = incident_url(console_url, notification.incident)
-    button = {"type": "button", "text": {"type": "plain_text", "text": "Open the incident"}, "url": url}
-    return {"type": "actions", "elements": [button]}
+def _header(entry: Entry) -> Block:
+    text = f"{SYMBOLS[entry.tone]} {entry.message.first_line}"
+    return {"type": "header", "text": {"type": "plain_text", "text": text, "emoji": False}}
+
+
+def _facts(facts: Sequence[Fact]) -> Iterator[Block]:
+    for is_quote, group in groupby(facts, key=lambda fact: fact.is_quote and bool(fact.text)):
+        run = list(group)
+        yield from map(_quote, run) if is_quote else _table([(fact.label, fact.text) for fact in run])
+
+
+def _table(rows: Sequence[tuple[str, str]]) -> Iterator[Block]:
+    """Yield sections of fields, which Slack shows in two columns: labels on the left, texts on the right."""
+    for start in range(0, len(rows), ROWS_PER_SECTION):
+        pairs = ((_label(label), _plain(text, MAX_FIELD_CHARS)) for label, text in rows[start:][:ROWS_PER_SECTION])
+        yield {"type": "section", "fields": [field for pair in pairs for field in pair]}
+
+
+def _label(text: str) -> Block:
+    """Return a label in bold, unless it has a character that could be markup."""
+    if re.fullmatch(r"[^\W_](?:[^\W_]|[ -]){0,99}(?<! )", text):
+        return {"type": "mrkdwn", "text": f"*{text}*", "verbatim": True}
+    return _plain(text, MAX_FIELD_CHARS)
+
+
+def _quote(fact: Fact) -> Block:
+    label = {"type": "text", "text": fact.label, "style": {"bold": True}}
+    text = {"type": "text", "text": shorten(fact.text, MAX_SECTION_CHARS)}
+    elements = [{"type": "rich_text_section", "elements": [label]}, {"type": "rich_text_quote", "elements": [text]}]
+    return {"type": "rich_text", "elements": elements}
+
+
+def _button(link: Link) -> Block:
+    return {"type": "button", "text": _plain(link.label, MAX_BUTTON_CHARS), "url": link.url}

@@ -14,6 +14,7 @@ from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.alert import webhook_body
 from cfa.delivery.destinations.http import JsonPoster, read_secret
 from cfa.incidents.notification import Notification
+from cfa.messages.message import MessageContext
 
 SIGNATURE = "X-Fivenines-Signature"
 
@@ -33,21 +34,21 @@ class WebhookDestination:
         self,
         name: str,
         url: str | Path,
-        console_url: str,
+        context: MessageContext,
         access: Access = NO_CREDENTIALS,
         *,
         secret_file: Path | None = None,
         dedup_prefix: str = "",
     ) -> None:
         self.name = name
-        self._console_url = console_url
+        self._context = context
         self._secret_file = secret_file
         self._dedup_prefix = dedup_prefix
         self._poster = JsonPoster(url, access)
 
     async def send(self, notification: Notification, now: float) -> None:
         """Post one notification. Raises ``DeliveryFailed``."""
-        payload = webhook_body(notification, self._console_url, self._dedup_prefix)
+        payload = webhook_body(notification, self._context, self._dedup_prefix)
         body, headers = msgspec.json.encode(payload), {"Idempotency-Key": payload["notice"]}
         if self._secret_file is not None:
             headers[SIGNATURE] = signature(read_secret(self._secret_file).encode(), body, now)

@@ -2,7 +2,6 @@
 
 import pytest
 
-from cfa.delivery.destinations.page_text import page_text
 from tests.cfa.checks.story import Story, down
 from tests.cfa.world import START
 
@@ -47,7 +46,7 @@ def test_blips_within_ten_minutes_add_up():
 def test_a_short_outage_lengthens_the_wait_and_its_resolve_says_so():
     story = paged()
     story.run(15)
-    assert "pages only once it is down for 30 s" in page_text(story.sent[-1], "http://console.test")
+    assert "30 s" in story.sent[-1].incident.affected[0].note
     waits = [
         story.evaluator.checks.status("shop", START + after).page_after_seconds for after in (500, 700, 31 * 86_400)
     ]
