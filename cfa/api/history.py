@@ -1,23 +1,24 @@
 """Serve ``GET /v1/history``: availability and latency graphs of services, summed over all collectors (shell).
 
-The data comes from each collector's ledger (its stored counts). Graphs are cached briefly so that many viewers do not
-overload the collectors.
+The data comes from each collector's ledger (its stored counts). The ledger counts in five-minute intervals, so
+shorter steps come from the alarm engine's own counts of the last hour. Graphs are cached briefly so that many viewers
+do not overload the collectors.
 """
 
 import asyncio
 import ssl
 import time
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 import msgspec
 from aiohttp import web
 
-from cfa.api.parameters import parse_choice
+from cfa.api.parameters import parse_choice, parse_time
 from cfa.api.service_routes import ServicesApi
-from cfa.api.services.history import RANGES, build_graph, incident_spans, step_starts
+from cfa.api.services import history
 from cfa.engine.engine import Engine
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
@@ -34,7 +35,7 @@ _DECODE = msgspec.json.Decoder(list[Point]).decode
 
 @dataclass(slots=True)
 class _CachedGraphs:
-    """The cached graphs of one time range, by service.
+    """The cached graphs of one time range, and the probes by location, by service.
 
     ``starts`` holds the start times of the graph's steps, and ``at`` the monotonic time of the first load. ``missing``
     maps the URL of each collector that could not be read to its error.
@@ -43,73 +44,120 @@ class _CachedGraphs:
     starts: range
     at: float | None = None
     graphs: dict[str, dict[str, Any]] = field(default_factory=dict)
+    locations: dict[str, list[dict[str, Any]] | None] = field(default_factory=dict)
     missing: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def is_fresh(self) -> bool:
+        """True for a fraction of a step after the first load."""
+        return self.at is not None and time.monotonic() - self.at <= min(CACHE_SECONDS, self.starts.step / 4)
 
 
 class HistoryApi:
-    """Handler of ``/v1/history``. It runs one ledger query at a time for each time range."""
+    """Handler of ``/v1/history``. It runs one ledger query at a time for each length of step."""
 
     def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
-        self._cache: dict[str, _CachedGraphs] = {}
-        self._locks = {name: asyncio.Lock() for name in RANGES}
+        self._cache: dict[tuple[range, bool], _CachedGraphs] = {}
+        self._locks: dict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._request_limit = asyncio.Semaphore(MAX_WAITING)
 
     async def get(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/history?service=NAME&service=…&range=1d``."""
-        range_name, names = parse_choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
+        """Serve ``GET /v1/history?service=NAME&service=…`` with ``range=1d``, or with ``start`` and ``end``."""
+        names, by_location = request.query.getall("service", ()), parse_choice(request, "by", ("location",))
         if not 1 <= len(names) <= MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name 1 to {MAX_SERVICES} services: ?service=shop&service=search")
+        range_name, starts = self._parse_steps(request, names)
         if self._request_limit.locked():
             raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
-        async with self._request_limit, self._locks[range_name]:
-            starts, cached = step_starts(range_name, self._engine.now()), self._cache.get(range_name)
-            if cached is None or cached.starts != starts or time.monotonic() - (cached.at or 0.0) > CACHE_SECONDS:
-                cached = self._cache[range_name] = _CachedGraphs(starts)
+        async with self._request_limit, self._locks[starts.step]:
+            with_latency = range_name != "90d"
+            self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
+            cached = self._cache.get((starts, with_latency)) or _CachedGraphs(starts)
             if new := set(names) - cached.graphs.keys():
-                await self._load_graphs(cached, new, ("tables",) if range_name == "90d" else ("tables", "latency"))
+                await self._load_graphs(cached, new, with_latency=with_latency)
+            for name in set(names if by_location else ()) - cached.locations.keys():
+                cached.locations[name] = await self._read_locations(cached, name)
+            cached.at = cached.at or time.monotonic()
+            self._cache[starts, with_latency] = cached
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
         common_fields = {"at": self._engine.now(), "range": range_name, "start": starts.start, "step": starts.step}
+        services = {
+            name: cached.graphs[name] | ({"locations": cached.locations[name]} if by_location else {}) for name in names
+        }
         missing = [without_secrets(url) for url in cached.missing]
-        return json_response(
-            common_fields | {"ledgers_missing": missing, "services": {name: cached.graphs[name] for name in names}}
-        )
+        return json_response(common_fields | {"ledgers_missing": missing, "services": services})
 
-    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], kinds: Collection[str]) -> None:
-        """Read the named services' counts from all collectors, and add their graphs to ``cached``.
+    def _parse_steps(self, request: web.Request, names: Sequence[str]) -> tuple[str | None, range]:
+        """Return the name of the requested range, if it has one, and the start times of its steps."""
+        range_name, now = parse_choice(request, "range", history.RANGES), self._engine.now()
+        start, end = parse_time(request, "start"), parse_time(request, "end")
+        evaluator, catalogue = self._engine.evaluator, self._services.catalogue
+        catalogue.update(evaluator.statistics, evaluator.counters.counter_set.table_index)
+        if start is None and end is None:
+            return range_name or "1d", history.step_starts(range_name or "1d", now)
+        if range_name or start is None:
+            raise web.HTTPBadRequest(text="give either range, or start with an optional end")
+        end = now if end is None else min(end, now)
+        if not 0 <= end - start <= history.MAX_SPAN_SECONDS:
+            days = history.MAX_SPAN_SECONDS // 86_400
+            raise web.HTTPBadRequest(text=f"start is in the past, and 0 to {days} days before end")
+        return None, history.steps_between(start, end, now, is_probed=all(map(catalogue.scopes_of, names)))
 
-        ``kinds`` selects the data: ``tables`` for good and bad counts, ``latency`` for latency histograms.
-        """
+    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, with_latency: bool) -> None:
+        """Read the named services' counts from all collectors, and add their graphs to ``cached``."""
         catalogue, starts = self._services.catalogue, cached.starts
+        is_fine = starts.step in history.FINE_STEPS
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
-        urls = [url for url in self._engine.config.ledger_urls if url not in cached.missing]
         points, incidents = defaultdict(list), defaultdict(list)
-        for ledger in await asyncio.gather(*(self._read_ledger(url, cached, queried, kinds) for url in urls)):
-            for kind, ledger_points in ledger.items():
-                for point in ledger_points:
-                    points[kind, queried[point.service]].append(point)
+        for kind in (*(() if is_fine else ("tables",)), *(("latency",) if with_latency else ())):
+            for point in await self._read_ledgers(kind, queried, starts, cached.missing):
+                points[kind, queried[point.service]].append(point)
         for incident in await self._services.incidents(starts.start, lambda incident: incident.evidence.failures > 0):
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         for name in names:
-            service_graph = build_graph(starts, points["tables", name], points["latency", name])
-            cached.graphs[name] = service_graph | {"incidents": incident_spans(incidents[name], name, starts.start)}
-            await asyncio.sleep(0)
-        cached.at = cached.at or time.monotonic()
-
-    async def _read_ledger(
-        self, url: str, cached: _CachedGraphs, names: Collection[str], kinds: Collection[str]
-    ) -> dict[str, list[Point]]:
-        """Return one collector's data points by kind. If it is unavailable, record that in ``cached.missing``."""
-        client, starts = CollectorClient(url, self._engine.config.collector_token_file, self._tls), cached.starts
-        query: dict[str, Any] = {"service": list(names), "start": starts.start, "end": starts.stop, "step": starts.step}
-        try:
-            return {
-                k: await client.fetch("/v1/points", query | {"kind": k}, LEDGER_TIMEOUT_SECONDS, _DECODE) for k in kinds
+            if is_fine:
+                counts = self._engine.evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts)
+                graph = history.build_fine_graph(starts, counts, points["latency", name])
+            else:
+                graph = history.build_graph(starts, points["tables", name], points["latency", name])
+            cached.graphs[name] = graph | {
+                "interval_seconds": self._engine.config.services.get(name),
+                "incidents": history.incident_spans(incidents[name], name, starts),
             }
-        except FeedUnavailable as error:
-            cached.missing[url] = str(error)
-            return {}
-        finally:
-            await client.close()
+            await asyncio.sleep(0)
+
+    async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[dict[str, Any]] | None:
+        """Return a service's probes by location; None if a collector has graphs but not these, as older ones do."""
+        checks, missing, cells = self._services.catalogue.endpoints_of(name), dict(cached.missing), []
+        for first in range(0, len(checks), MAX_SERVICES):
+            cells += await self._read_ledgers("cells", checks[first : first + MAX_SERVICES], cached.starts, missing)
+        return history.sum_by_location(cells) if missing == cached.missing else None
+
+    async def _read_ledgers(
+        self, kind: str, names: Collection[str], starts: range, missing: dict[str, str]
+    ) -> list[Point]:
+        """Return the points of all collectors that are not ``missing``, and add those that fail to ``missing``."""
+        steps = history.ledger_starts(starts)
+        query: dict[str, Any] = {
+            "kind": kind,
+            "service": list(names),
+            "start": steps.start,
+            "end": steps.stop,
+            "step": steps.step,
+        }
+
+        async def read(url: str) -> list[Point]:
+            client = CollectorClient(url, self._engine.config.collector_token_file, self._tls)
+            try:
+                return await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, _DECODE)
+            except FeedUnavailable as error:
+                missing[url] = str(error)
+                return []
+            finally:
+                await client.close()
+
+        ledgers = await asyncio.gather(*(read(url) for url in self._engine.config.ledger_urls if url not in missing))
+        return [point for points in ledgers for point in points]

@@ -3,6 +3,7 @@
 An invalid value raises a 400 that names the valid ones. An empty value, as HTML forms send it, counts as absent.
 """
 
+import re
 from collections.abc import Collection
 
 from aiohttp import web
@@ -16,6 +17,14 @@ def parse_choice(request: web.Request, name: str, allowed: Collection[str]) -> s
     if value is not None and value not in allowed:
         raise web.HTTPBadRequest(text=f"{name} is one of {', '.join(allowed)}")
     return value
+
+
+def parse_time(request: web.Request, name: str) -> float | None:
+    """Return the parameter's value in seconds since 1970, or None if it is absent."""
+    text = request.query.get(name)
+    if text and not re.fullmatch(r"[0-9]{1,11}(\.[0-9]*)?", text):
+        raise web.HTTPBadRequest(text=f"{name} is a number of seconds since 1970")
+    return float(text) if text else None
 
 
 def parse_page(request: web.Request) -> slice:

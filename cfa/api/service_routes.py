@@ -5,12 +5,12 @@ The data comes from a cached :class:`cfa.api.services.board.ServiceBoard`. See `
 
 import time
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from aiohttp import web
 
-from cfa.api.parameters import parse_choice, parse_page
+from cfa.api.parameters import parse_choice, parse_page, parse_time
 from cfa.api.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
 from cfa.api.services.board import STATES, ServiceBoard, worst_first
 from cfa.api.services.catalogue import ServiceCatalogue
@@ -24,10 +24,10 @@ from cfa.messages.view import incident_view
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25
-BLIP_COUNTS_CACHE_SECONDS = 60.0
-"""Counting blips reads a month of incidents, which is too much work for every scrape."""
+BLIPS_CACHE_SECONDS = 30.0
+"""Listing blips reads a month of incidents, which is too much work for every scrape or page view."""
 MAX_INCIDENTS = 50
-SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "blips", "limit", "offset"})
+SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "blips", "until", "limit", "offset"})
 """With one of these parameters, ``GET /v1/incidents`` is a search."""
 
 
@@ -38,7 +38,7 @@ class ServicesApi:
         self._engine, self._store, self._health = engine, store, health
         self.catalogue = ServiceCatalogue(engine.config.services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
-        self._blip_counts: tuple[float, Counter[str]] | None = None
+        self._stored_blips: tuple[float, dict[str, Incident]] | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the service routes to ``router``."""
@@ -105,29 +105,32 @@ class ServicesApi:
         if not (matches := board.find(names={name})):
             suggestions = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))
-        detail = service_detail(self._engine.evaluator, self.catalogue, board, matches[0])
-        blips = await self.incidents(
-            board.at - BLIP_HISTORY_SECONDS, lambda incident: is_blip(incident) and name in incident.services
-        )
-        return json_response(detail | blips_view(blips))
+        limit = parse_page(request).stop if request.query.get("limit") else None
+        detail = service_detail(self._engine.evaluator, self.catalogue, board, matches[0], limit)
+        return json_response(detail | blips_view([blip for blip in await self._blips() if name in blip.services]))
 
     async def blip_counts(self) -> Counter[str]:
-        """Return the number of blips of the last 30 days by service, cached for a minute."""
-        if self._blip_counts is None or time.monotonic() - self._blip_counts[0] > BLIP_COUNTS_CACHE_SECONDS:
-            blips = await self.incidents(self._engine.now() - BLIP_HISTORY_SECONDS, is_blip)
-            self._blip_counts = (time.monotonic(), Counter(name for blip in blips for name in blip.services))
-        return self._blip_counts[1]
+        """Return the number of blips of the last 30 days by service."""
+        return Counter(name for blip in await self._blips() for name in blip.services)
+
+    async def _blips(self) -> list[Incident]:
+        """Return the blips of the last 30 days, newest first. New ones come from the evaluator, so they show at once."""
+        if self._stored_blips is None or time.monotonic() - self._stored_blips[0] > BLIPS_CACHE_SECONDS:
+            stored = await self.incidents(self._engine.now() - BLIP_HISTORY_SECONDS, is_blip)
+            self._stored_blips = (time.monotonic(), {blip.id: blip for blip in stored})
+        return _newest_first(filter(is_blip, (self._stored_blips[1] | self._live_incidents()).values()))
 
     async def search(self, request: web.Request, state: str, since: float) -> web.Response:
         """Serve ``GET /v1/incidents`` when it has one of the :data:`SEARCH_PARAMETERS` parameters."""
         text, service = request.query.get("q", ""), request.query.get("service", "").strip()
         severity, page_slice = parse_choice(request, "severity", SEVERITY_ORDER), parse_page(request)
-        blips = parse_choice(request, "blips", ("only", "exclude"))
+        blips, until = parse_choice(request, "blips", ("only", "exclude")), parse_time(request, "until")
 
         def matches(incident: Incident) -> bool:
             is_kind = state in ("all", incident.state) and severity in (None, incident.severity)
             return (
                 is_kind
+                and (until is None or incident.outages()[0][0] <= until)
                 and (blips is None or is_blip(incident) == (blips == "only"))
                 and (not service or service in self.catalogue.services_of(incident))
                 and matches_search(incident, text)
@@ -151,7 +154,7 @@ class ServicesApi:
         while batch := await self._store.run(self._store.incidents_after, after, since):
             results += [incident for incident in batch if incident.id not in live and matches(incident)]
             after = batch[-1].id
-        return sorted(results, key=lambda incident: (incident.opened_at, incident.id), reverse=True)
+        return _newest_first(results)
 
     async def _incidents_json(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:
         recipients = await self._store.run(self._store.recipients, [incident.id for incident in incidents])
@@ -160,3 +163,7 @@ class ServicesApi:
             | {"told": recipients[incident.id], "services": self.catalogue.services_of(incident)}
             for incident in incidents
         ]
+
+
+def _newest_first(incidents: Iterable[Incident]) -> list[Incident]:
+    return sorted(incidents, key=lambda incident: (incident.opened_at, incident.id), reverse=True)

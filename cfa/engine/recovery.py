@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import close_incident
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 
@@ -23,6 +24,7 @@ STATE_LOST = "judgement_state_lost"
 def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) -> set[Cell]:
     """Return the cells in which a canary got a response. A throttled request counts; a refused connection does not.
 
+    For a check, any result counts: a user's service may be down from the start, and then the monitoring still works.
     ``rare_operations`` are left out, because they are probed too rarely to wait for. So are the extra probes that
     double-check another host's failure, because they belong to no cell.
     """
@@ -33,7 +35,10 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
         for reading in entry.readings
         if reading.series.endpoint is not None and reading.series.connection is not None
         if reading.series.level is Level.ATTEMPT and reading.series.operation.value not in rare_operations
-        if any(n and (outcome is Outcome.SUCCESS or outcome.is_excluded) for outcome, n in reading.counts.items())
+        if any(
+            n and (is_check(reading.series.operation) or outcome is Outcome.SUCCESS or outcome.is_excluded)
+            for outcome, n in reading.counts.items()
+        )
     }
 
 

@@ -170,6 +170,17 @@ class RollingWindows:
         now = self._current_buckets[-1] or 0
         return float((now - ((now - filled) % hourly.slots).max()) * hourly.seconds) if filled.size else None
 
+    def counts_by_step(self, nodes: list[int], starts: range) -> Counts:
+        """Return the ``[step, kind]`` counts of these scopes together, reads plus writes; 0 beyond the last hour.
+
+        The steps must be multiples of the finest ring's 10 s.
+        """
+        finest, now = RESOLUTIONS[0], self._current_buckets[0] or 0
+        buckets = np.arange(starts.start // finest.seconds, starts.stop // finest.seconds)
+        counts = self._rings[0][:, nodes].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
+        counts[(buckets > now) | (buckets <= now - finest.slots)] = 0
+        return np.maximum(counts.reshape(len(starts), -1, KINDS).sum(axis=1), 0)
+
     def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
         """Return when a scope began to fail, if results that arrived late show that this was before ``at``.
 

@@ -16,14 +16,16 @@ SOURCES = (
 MAX_SERVICES = 100
 
 
-class Point(msgspec.Struct, frozen=True, array_like=True, gc=False):
+class Point(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):
     """One service's counts in the time step that begins at ``start``. Points from several collectors can be summed.
 
-    ``source`` is an index into ``SOURCES``. ``counts`` holds the numbers of good and bad requests if the query's kind
-    is ``tables``, and the latency histogram otherwise.
+    ``source`` is an index into ``SOURCES``. ``counts`` holds the latency histogram if the query's kind is ``latency``,
+    and otherwise the numbers of good and bad requests. For the kind ``cells``, ``service`` is the name of a check or
+    an endpoint, and ``location`` is where it was probed from.
     """
 
     service: str
     source: int
     start: int
     counts: list[int]
+    location: str = ""

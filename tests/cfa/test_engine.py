@@ -24,7 +24,7 @@ from cfa.engine.recovery import STATE_LOST, responding_cells
 from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from fivenines_core.wire.observation import Level, Outcome
+from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import (
     FakeCollector,
@@ -303,6 +303,8 @@ def test_only_an_answer_counts_as_answered() -> None:
 
     assert (cells(Outcome.UNREACHABLE), cells(Outcome.THROTTLED), cells(Outcome.SUCCESS)) == (0, 1, 1)
     assert responding_cells(entry(1, canary=False)) == set()
+    series = dataclasses.replace(series, operation=OperationClass.CHECK)
+    assert cells(Outcome.UNREACHABLE) == 1, "a service that is down from the start must not keep the engine from ready"
 
 
 def test_a_stack_is_ready_when_the_cells_asked_every_second_have_answered_not_others() -> None:

@@ -17,6 +17,8 @@ from tests.cfa.services import feed
 from tests.cfa.test_service_board import board_of, count, rows
 from tests.cfa.world import START
 
+HOUR = range(int(START), int(START) + 3600, 300)
+
 
 def service(name: str, wait: float | None = None, interval: float = 1.0) -> MonitoredService:
     checks = {name: MonitoredCheck(id=name, interval_seconds=interval, timeout_seconds=2.0)}
@@ -55,7 +57,7 @@ def test_after_a_blip_the_service_is_ok_and_the_blip_is_listed() -> None:
     assert (row["state"], row["pending_seconds"], row["incidents"]) == ("ok", None, [])
     (blip,) = blips_view(list(filter(is_blip, evaluator.incidents())))["blips"]
     assert blip["closed_at"] - blip["first_failure_at"] == pytest.approx(6, abs=1)
-    assert [span["severity"] for span in incident_spans(evaluator.incidents(), "shop", START)] == ["watch"]
+    assert [span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)] == ["watch"]
 
 
 def test_a_successful_retry_makes_a_rarely_probed_service_ok() -> None:
@@ -71,12 +73,12 @@ def test_a_service_that_recovered_inside_a_grouped_incident_is_not_failing() -> 
     (incident,) = evaluator.incidents()
     assert (incident.state, set(incident.services)) == ("open", {"db", "shop"})
     assert [(name, row["state"]) for name, row in rows(evaluator).items()] == [("db", "failing"), ("shop", "ok")]
-    assert [incident_spans([incident], name, START)[0]["end"] is None for name in ("db", "shop")] == [True, False]
+    assert [incident_spans([incident], name, HOUR)[0]["end"] is None for name in ("db", "shop")] == [True, False]
 
 
 def test_a_service_that_never_was_due_has_no_disruption_in_a_grouped_incident() -> None:
     evaluator = run(20, {"db": range(3, 99), "shop": range(3, 12)}, service("db"), service("shop", 60.0))
-    assert {span["severity"] for span in incident_spans(evaluator.incidents(), "shop", START)} == {"watch"}
+    assert {span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)} == {"watch"}
 
 
 def test_maintenance_of_one_service_in_a_group_leaves_the_other_failing() -> None:

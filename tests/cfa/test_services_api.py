@@ -35,11 +35,13 @@ def collector(folder: Path) -> contextlib.AbstractAsyncContextManager[samples.Cl
     return samples.running(CollectorConfig(port=free_port(), data_dir=folder, seal_after_seconds=0))
 
 
-async def post(client: samples.Client, sequence: int, at: float, good: int, bad: int) -> None:
-    series = samples.make_series(table="shop", endpoint="shop", operation=OperationClass.CHECK)
+async def post(
+    client: samples.Client, sequence: int, at: float, good: int, bad: int, *, host: str = "az1-canary-1"
+) -> None:
+    series = samples.make_series(host, table="shop", endpoint="shop", operation=OperationClass.CHECK)
     counts = {Outcome.SUCCESS: good, Outcome.TIMEOUT: bad, Outcome.THROTTLED: 7}
     reading = Reading(series=series, at=int(at), counts=counts, latency=(0, 0, 0, 0, good, *(0,) * 8))
-    assert (await client.post(samples.make_batch(sequence, readings=(reading,))))[0] == 200
+    assert (await client.post(samples.make_batch(sequence, host=host, readings=(reading,))))[0] == 200
 
 
 async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: Path) -> None:
@@ -61,6 +63,36 @@ async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: P
             assert (shop["p50_ms"][step], shop["p99_ms"][step], found["ledgers_missing"]) == (15, 19.9, [down])
             assert shop["incidents"] == [{"id": "i-a", "severity": "page", "start": now - 61.5, "end": now - 30}]
             assert (await get(config, "/v1/history?service=shop&range=1y"))[0] == 400
+
+
+async def test_recent_history_has_short_steps_and_counts_by_location(tmp_path: Path) -> None:
+    now = int(time.time()) // 10 * 10
+    async with collector(tmp_path / "a") as a, engine(config_for(tmp_path, a.base)) as config:
+        await post(a, 1, now - 20, 10, 0)
+        await post(a, 1, now, 4, 6, host="az2-canary-1")
+
+        async def has_both() -> bool:
+            return (await get(config, "/v1/services/shop"))[1].get("bad") == 6
+
+        await eventually(has_both, 60)
+        found = (await get(config, f"/v1/history?service=shop&start={now - 30}&by=location"))[1]
+        shop = found["services"]["shop"]
+        assert (found["start"], found["step"]) == (now - 30, 10)
+        assert (shop["good"][:4], shop["bad"][:4]) == ([None, 10, None, 4], [None, 0, None, 6])
+        assert shop["p50_ms"][:4] == [None, 15, None, 15]
+        assert shop["locations"] == [
+            {"location": "az1", "check": "shop", "good": 10, "bad": 0},
+            {"location": "az2", "check": "shop", "good": 4, "bad": 6},
+        ]
+        for query, step in (
+            (f"service=shop&start={now - 3000}", 30),
+            (f"service=shop&start={now - 4000}&end={now - 3900}", 300),
+            (f"service=counted&start={now - 30}", 300),
+            (f"service=shop&start={now - 3 * 86_400}", 3600),
+        ):
+            assert (await get(config, f"/v1/history?{query}"))[1]["step"] == step
+        for query in ("start=nan", "start=1", f"start={now + 900}", f"end={now}", f"range=1d&start={now}", "by=zone"):
+            assert (await get(config, f"/v1/history?service=shop&{query}"))[0] == 400
 
 
 @pytest.mark.slow
@@ -131,3 +163,5 @@ async def test_blips_are_in_the_detail_and_can_be_searched_or_left_out(tmp_path:
             found = (await get(config, f"/v1/incidents?blips={choice}"))[1]
             assert [one["id"] for one in found["incidents"]] == [expected]
         assert (await get(config, "/v1/incidents?blips=yes"))[0] == 400
+        earlier = (await get(config, f"/v1/incidents?until={now - 30}"))[1]
+        assert [one["id"] for one in earlier["incidents"]] == ["i-page"]

@@ -195,11 +195,14 @@ class ServiceBoard:
         return dict(zip(STATES[::-1], counts[::-1], strict=True))
 
     def find(self, text: str = "", state: str | None = None, names: Collection[str] = ()) -> list[int]:
-        """Return the services whose names contain every word of ``text``, filtered by ``state`` and ``names``."""
+        """Return the services whose name or title has every word of ``text``, filtered by ``state`` and ``names``."""
         matches = [number for number in self.order if self.names[number] in names] if names else self.order
         for word in set(text.casefold().split()):
-            matches = [number for number in matches if word in self.names[number].casefold()]
+            matches = [number for number in matches if word in self._searched_text(number)]
         return [number for number in matches if STATES[self.state[number]] == state] if state else matches
+
+    def _searched_text(self, number: int) -> str:
+        return f"{self.names[number]} {self._config.inventory.title_of(self.names[number])}".casefold()
 
     def row(self, number: int) -> dict[str, Any]:
         """Return one service as the SERVICE object of ``docs/reference/api.md``."""
@@ -214,6 +217,7 @@ class ServiceBoard:
             "title": self._config.inventory.title_of(name),
             "runbook": (service and service.runbook) or None,
             "owner": (service and service.owner) or None,
+            "needs": sorted(self._config.inventory.needed_by(name)),
             "kind": "store" if name == self._store_name else "service",
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,

@@ -63,6 +63,15 @@ class ServiceCatalogue:
         """Return a service's number, assigning one if it is new. None selects the catch-all service, ``store``."""
         return self.numbers.setdefault(service or self.store, len(self.numbers))
 
+    def scopes_of(self, name: str) -> list[int]:
+        """Return the scopes whose probe counts add up to a service's total; none if it was never probed."""
+        return sorted(self._nodes.get(self.numbers.get(name, -1), ()))
+
+    def endpoints_of(self, name: str) -> list[str]:
+        """Return the checks or database endpoints through which a service was probed."""
+        number = self.numbers.get(name)
+        return sorted(endpoint for endpoint, owner in self._of_endpoint.items() if owner == number)
+
     def first_probed_at(self, number: int, windows: RollingWindows) -> float | None:
         """Return the start of the hour of a service's oldest known probe, or None if it has none."""
         if number not in self._first_probed_at:

@@ -4,6 +4,7 @@ The view also lists the service's components that report request counters. A com
 its counts: ``canary``, ``server`` or ``customer``. A service is identified by its ``number`` in the catalogue.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any
 
@@ -14,15 +15,20 @@ from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.cube import NO_NODE, scope_of
+from cfa.statistics.windows import BAD
+
+RESULTS = ("unknown", "ok", "failing")
+"""The states of a check at one location. Among its addresses, the later state wins."""
 
 
 def service_detail(
-    evaluator: Evaluator, catalogue: ServiceCatalogue, board: ServiceBoard, number: int
+    evaluator: Evaluator, catalogue: ServiceCatalogue, board: ServiceBoard, number: int, limit: int | None = None
 ) -> dict[str, Any]:
-    """Return the body of ``GET /v1/services/NAME``."""
+    """Return the body of ``GET /v1/services/NAME``, with at most ``limit`` counted components: the worst."""
     row, cells = board.row(number), [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     matrix = evaluator.statistics.matrix.view(board.at, 1 - row["objective"], cells)
-    components = [*_probed_components(evaluator, catalogue, number), *_counted_components(evaluator, catalogue, number)]
+    subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
+    components = [*_probed_components(evaluator, catalogue, number), *_counted_components(evaluator, subjects, limit)]
     removed = evaluator.config.removed
     return row | {
         "at": board.at,
@@ -31,28 +37,54 @@ def service_detail(
         "parts": [
             component for component in components if f"endpoint={component['scope'].get('endpoint')}" not in removed
         ],
+        "parts_omitted": len(subjects) - len(subjects[:limit]),
+        "checks": list(_checks(evaluator, row["name"], board.at)),
     }
 
 
+def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, Any]]:
+    """Yield each configured check with its latest result from each location, at its worst address."""
+    service = evaluator.config.inventory.services.get(name)
+    results = evaluator.checks.monitor(name).results if evaluator.checks.status(name, at) else None
+    latest: dict[str, dict[str, tuple[int, float]]] = defaultdict(dict)
+    if results is not None:
+        for (check_id, _), target in results.targets():
+            for location, vote in target.votes.items():
+                is_recent = at - vote.last_at <= results.timing(check_id).unknown_seconds
+                result = (RESULTS.index("failing" if vote.is_down else "ok") if is_recent else 0, vote.last_at)
+                latest[check_id][location] = max(result, latest[check_id].get(location, result))
+    for check in service.checks.values() if service else ():
+        yield {
+            "id": check.id,
+            "interval_seconds": check.interval_seconds,
+            "timeout_seconds": check.timeout_seconds,
+            "results": [
+                {"location": location, "state": RESULTS[rank], "at": last_at}
+                for location, (rank, last_at) in sorted(latest[check.id].items())
+            ],
+        }
+
+
 def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
-    """Yield the service's probed endpoints, addresses and zones, except those shared with another service."""
+    """Yield the service's probed endpoints, addresses, tables and zones, except those shared with another service."""
     scope_index, is_own_path = evaluator.statistics.cube, np.array(catalogue.of_path) == number
     scopes_by_path = scope_index.membership[: len(is_own_path)]
     own_scopes = np.unique(scopes_by_path[is_own_path])
     own_scopes = own_scopes[~np.isin(own_scopes, scopes_by_path[~is_own_path]) & (own_scopes != NO_NODE)]
     zone_kind = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
     for scope_number in sorted(own_scopes.tolist(), key=scope_index.nodes.__getitem__):
-        if scope_index.nodes[scope_number][0] in ("endpoint", "router", zone_kind):
+        if scope_index.nodes[scope_number][0] in ("endpoint", "router", "table", zone_kind):
             scope = {key: value for key, value in scope_of(scope_index.nodes[scope_number]).items() if key != "service"}
             counts = np.maximum(evaluator.statistics.windows.sums[:, scope_number, :, :2].sum(axis=1), 0)
             yield {"scope": scope, "vantage": "canary", "windows": windows_view(counts)}
 
 
-def _counted_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
-    """Yield the service's components that have request counters, once for each source of counts."""
+def _counted_components(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[dict[str, Any]]:
+    """Yield the components that have request counters, once for each source of counts; with a limit, the worst."""
     table_index, counts = evaluator.counters.counter_set.table_index, subject_counts(evaluator.counters.counter_set)
-    rows = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
-    for row in sorted(rows, key=table_index.tables.__getitem__):
+    worst_first = np.lexsort(-counts[::-1, subjects, BAD])
+    rows = [subjects[index] for index in worst_first[:limit].tolist()]
+    for row in sorted(rows, key=lambda row: (table_index.tables[row], row)):
         yield {
             "scope": {"table": table_index.tables[row]},
             "vantage": str(VANTAGES[table_index.vantage[row]]),
