@@ -13,6 +13,7 @@ defaults:
   every: null                       # interval between probes of a check; null: canary.cadence_seconds
   within: null                      # timeout of a check; null: canary.deadline_seconds
   ca_file: null                     # verifies https:// and tls:// checks; null: the system's CAs
+  excerpt: true                     # whether a failure carries the start of the response and a few headers
   page_after: null                  # how long checks must fail before they page; null: follows from the objective
   quorum: null                      # how many locations must see a check fail; null: most of them
   remind: null                      # time between repeats of an unacknowledged page, or off; null: 1h

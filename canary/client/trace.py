@@ -15,6 +15,8 @@ class AttemptFailed(Exception):
         self.detail = detail
 
 
+MAX_REQUEST_ID_CHARS = 128
+"""A collector refuses a whole batch for one id that is too long."""
 _SENT = frozenset({Phase.SEND, Phase.WAIT, Phase.HTTP})
 
 
@@ -35,13 +37,15 @@ class Trace(msgspec.Struct):
     """Days until the certificate expires. Only TLS checks set it."""
     warning: Verdict | None = None
     """A problem that needs attention although the attempt succeeded."""
+    attributes: dict[str, str] | None = None
+    """An excerpt of a failed check's response (:mod:`fivenines_core.wire.attributes`)."""
     ended: float = 0.0
     verdict: Verdict | None = None
 
     @property
     def request_id(self) -> str | None:
         """The server's request id, or failing that our own call id if the request was sent."""
-        server_id = self.headers.get("x-amzn-requestid")
+        server_id = self.headers.get("x-amzn-requestid", "")[:MAX_REQUEST_ID_CHARS]
         return server_id or (self.call_id if self.phase in _SENT and self.call_id else None)
 
     def fail(self, reason: str, detail: str | None = None) -> None:

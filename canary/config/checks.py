@@ -16,8 +16,12 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, JsonValue, mo
 
 from canary.config.json_path import parse_path
 from canary.config.names import HostName, NameServer, to_ascii_name
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.plain_text import shorten
 
 MAX_BODY_BYTES = 1024 * 1024
+MAX_SUMMARY_CHARS = 256
+"""A collector refuses a whole batch if the summary of one request is longer."""
 
 
 def _validate_pattern(text: str) -> str:
@@ -150,6 +154,12 @@ def parse_target(url: str) -> UrlTarget:
     return UrlTarget(to_ascii_name(parts.hostname or ""), parts.port or (443 if tls else 80), tls, path + query)
 
 
+@lru_cache(maxsize=4096)
+def _summarize_request(method: str, url: str) -> str:
+    start = urlsplit(url)._replace(query="", fragment="").geturl()[: MAX_SUMMARY_CHARS + 200]  # ample for any token
+    return shorten(f"{method} {without_secrets(start)}", MAX_SUMMARY_CHARS)
+
+
 class HttpCheck(AddressedCheck):
     """A check that sends one HTTP request. Redirects are not followed."""
 
@@ -191,8 +201,8 @@ class HttpCheck(AddressedCheck):
     max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
     excerpt: bool = Field(
         True,
-        description="If true, the failure details quote the start of a text or JSON response that has an "
-        "unexpected status.",
+        description="If true, a failure carries the start of the response's body and a few of its headers, without "
+        "secrets.",
     )
 
     @property
@@ -213,8 +223,8 @@ class HttpCheck(AddressedCheck):
 
     @property
     def request_summary(self) -> str:
-        """The method and URL, without the query string, which may hold a secret."""
-        return f"{self.method} {urlsplit(self.url)._replace(query='', fragment='').geturl()}"
+        """The method and URL, without the query string and tokens, which may be secret."""
+        return _summarize_request(self.method, self.url)
 
     @model_validator(mode="after")
     def _check_url(self) -> Self:
@@ -251,6 +261,7 @@ class TcpCheck(AddressedCheck):
         description="A regular expression that the reply must match. If unset, the check succeeds as soon as it "
         "connects.",
     )
+    excerpt: bool = Field(True, description="If true, a failure carries the start of the reply, without secrets.")
 
     @property
     def host_and_port(self) -> tuple[str, int]:

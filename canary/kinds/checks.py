@@ -31,9 +31,11 @@ from canary.config import EndpointConfig
 from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck, TcpCheck, TlsCheck, parse_target
 from canary.kinds.excerpt import response_excerpt
 from canary.kinds.expectations import dns_problem, http_problem, min_days_left
-from canary.kinds.logins import secret_headers, secret_values
+from canary.kinds.logins import file_secrets, secret_headers
 from canary.kinds.python import GROUP, Probe, ProbeContext, ProbeFailed
+from canary.kinds.sent_secrets import http_secrets, named_secrets, tcp_secrets
 from canary.schedule.plan import Host
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.observation import Connection, Phase
 
 MAX_RESPONSE_BYTES = 64 * 1024
@@ -85,6 +87,8 @@ class CheckRunner:
             async with asyncio.timeout(deadline - monotonic()):
                 await steps()
         trace.ended = monotonic()
+        if isinstance(check, TcpCheck) and check.excerpt and trace.verdict is not None:
+            trace.attributes = response_excerpt({}, trace.body, tcp_secrets(check)) or None
         return trace, trace.verdict or SUCCESS
 
     async def _http(self, check: HttpCheck, number: int, deadline: float, address: str | None) -> tuple[Trace, Verdict]:
@@ -95,15 +99,15 @@ class CheckRunner:
         trace = await client.attempt(AttemptRequest(endpoint, connection, number, build, deadline, address=address))
         if trace.verdict is not None:
             return trace, trace.verdict
-        problem = http_problem(check, trace.status or 0, trace.headers, trace.body)
+        secrets = http_secrets(check, file_secrets(check))
+        problem = http_problem(check, trace.status or 0, trace.headers, trace.body, secrets)
         if problem is None:
             return trace, SUCCESS
         reason, detail = problem
-        if reason == "unexpected_status" and check.excerpt:
-            excerpt = response_excerpt(check, secret_values(check), trace.headers, trace.body)
-            detail += f': "{excerpt}"' if excerpt else ""
+        if check.excerpt:
+            trace.attributes = response_excerpt(trace.headers, trace.body, secrets) or None
         phase = Phase.HTTP if reason in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
-        return trace, failed(reason, phase, detail)
+        return trace, failed(reason, phase, without_secrets(detail, secrets))
 
     async def refresh(self, seconds: float) -> None:
         """Re-resolve the addresses of pooled checks, so that a service that moves is not probed at its old address."""
@@ -132,13 +136,13 @@ class CheckRunner:
         self, loop: asyncio.AbstractEventLoop, sock: socket.socket, pattern: re.Pattern[bytes], trace: Trace
     ) -> None:
         """Read until ``pattern`` matches. Fail if the response ends or grows too long without a match."""
-        received = b""
-        while not pattern.search(received):
+        while not pattern.search(trace.body):
             piece = await loop.sock_recv(sock, 4096)
-            received += piece
-            if not piece or len(received) > MAX_RESPONSE_BYTES:
+            trace.body += piece
+            if not piece or len(trace.body) > MAX_RESPONSE_BYTES:
                 trace.phase = Phase.SEMANTIC
-                raise AttemptFailed("answer_mismatch", f"{received[:80]!r}, expected /{pattern.pattern.decode()}/")
+                detail = f"nothing like /{pattern.pattern.decode()}/ in {len(trace.body)} bytes"
+                raise AttemptFailed("answer_mismatch", detail)
         await self._network.inbound(trace.address or "")
 
     @contextlib.asynccontextmanager
@@ -212,17 +216,21 @@ class CheckRunner:
         try:
             await self._python_probes[check.probe](context)
         except ProbeFailed as failure:
-            raise AttemptFailed("check_failed", str(failure)) from failure
+            raise AttemptFailed("check_failed", _python_detail(check, str(failure))) from failure
         except TimeoutError:
             raise
         except Exception as error:
-            raise AttemptFailed("check_raised", f"{type(error).__name__}: {error}") from error
+            raise AttemptFailed("check_raised", _python_detail(check, f"{type(error).__name__}: {error}")) from error
 
     def close(self) -> None:
         """Close pooled connections and DNS sockets."""
         self._pool.close()
         for resolver in self._resolvers.values():
             resolver.close()
+
+
+def _python_detail(check: PythonCheck, message: str) -> str:
+    return without_secrets(message, named_secrets(check.options))
 
 
 def _endpoint(check: HttpCheck) -> EndpointConfig:

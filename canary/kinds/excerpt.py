@@ -1,71 +1,53 @@
-"""Quote the start of an error response for a failure's detail, without secrets (pure).
+"""Quote what a failed check received: the start of the body and a few headers, without secrets (pure).
 
 The excerpt reaches pages and stored incidents, and a service may echo the request in its error. So everything that the
 check sent and that may be secret is removed, and so is anything else that looks like a token.
 """
 
-import json
-import re
-from collections.abc import Iterable, Mapping
-from urllib.parse import quote, quote_plus, unquote, unquote_plus
+from collections.abc import Mapping, Sequence
 
-from canary.config.checks import HttpCheck, parse_target
+from canary.kinds.content_coding import decompress
+from canary.kinds.visible_text import MAX_CHARS, visible_text
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.plain_text import one_line, shorten
+from fivenines_core.wire.attributes import response_attributes
+from fivenines_core.wire.versions import header_text
 
-MAX_CHARS = 80
-MAX_SCANNED_BYTES = 4096
-MASK = "***"
-MIN_EMBEDDED_CHARS = 4
-"""A shorter value, such as the 1 of ``?deep=1``, is masked only where it stands alone."""
+MAX_BODY_CHARS = 300
+MAX_HEADER_CHARS = 120
+MAX_SCANNED_BYTES = 32 * 1024
+"""Enough to get past the style sheets at the top of most error pages."""
 
-_TEXT_TYPE = re.compile(r"text/plain|application/([\w.-]+\+)?json|")
-_MARKUP = re.compile(r"<[!/?a-zA-Z]")
-_TOKEN = re.compile(r"[\w+/=-]{32,}|(?=[\w+/=-]*\d)[\w+/=-]{20,}", re.ASCII)
-
-
-def response_excerpt(check: HttpCheck, secrets: Iterable[str], headers: Mapping[str, str], body: bytes) -> str | None:
-    """Return one short line from the start of a plain-text or JSON body, or None if there is nothing to quote."""
-    media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
-    if not _TEXT_TYPE.fullmatch(media_type) or headers.get("content-encoding", "identity") != "identity":
-        return None
-    text = body[:MAX_SCANNED_BYTES].decode(errors="replace")
-    if len(body) > MAX_SCANNED_BYTES:
-        text = re.sub(r"\s\S{1,256}\Z", "", text)  # the cut may have left half a secret
-    if _MARKUP.search(text) or "\0" in text or "\ufffd" in text[:MAX_CHARS]:
-        return None
-    masked = _mask(text, _spellings([*secrets, *_sent_values(check)]))
-    line = " ".join("".join(char if char.isprintable() else " " for char in masked).split())
-    return (line if len(line) <= MAX_CHARS else f"{line[: MAX_CHARS - 1]}…") or None
+REQUEST_ID_HEADERS = (
+    "x-request-id",
+    "request-id",
+    "x-correlation-id",
+    "x-amzn-requestid",
+    "x-amz-request-id",
+    "x-amz-cf-id",
+    "x-azure-ref",
+    "cf-ray",
+)
+"""Their values look like tokens, but are what a person searches the logs for."""
+HEADERS = ("location", "retry-after", "content-type", "server", *REQUEST_ID_HEADERS, "via", "x-cache")
+"""The only headers that are quoted, the most useful first."""
 
 
-def _mask(text: str, values: Iterable[str]) -> str:
-    """Mask the values and all tokens. They are all found first, so that masking one cannot hide another."""
-    spans = [match.span() for match in _TOKEN.finditer(text)]
-    for value in values:
-        pattern = re.escape(value) if len(value) >= MIN_EMBEDDED_CHARS else rf"(?<!\w){re.escape(value)}(?!\w)"
-        spans += [match.span() for match in re.finditer(pattern, text, re.IGNORECASE)]
-    masked, position = "", 0
-    for start, end in sorted(spans):
-        if start >= position:
-            masked += text[position:start] + MASK
-        position = max(position, end)
-    return masked + text[position:]
+def response_excerpt(headers: Mapping[str, str], body: bytes, secrets: Sequence[str]) -> dict[str, str]:
+    """Return the excerpt as the attributes of an observation. Header names must be lower case."""
+    quoted = {name: _quote_header(name, headers[name], secrets) for name in HEADERS if name in headers}
+    return response_attributes(_quote_body(headers, body, secrets), quoted)
 
 
-def _sent_values(check: HttpCheck) -> list[str]:
-    """Return the values of the check's headers and query parameters."""
-    parameters = parse_target(check.url).path.partition("?")[2].split("&")
-    query = [parameter.split("=", 1)[-1] for parameter in parameters]
-    return [*check.headers.values(), *query, *map(unquote, query), *map(unquote_plus, query)]
+def _quote_body(headers: Mapping[str, str], body: bytes, secrets: Sequence[str]) -> str:
+    try:
+        content = decompress(body, headers.get("content-encoding", ""), MAX_SCANNED_BYTES)
+    except ValueError:
+        return ""
+    text = visible_text(content[:MAX_SCANNED_BYTES], headers.get("content-type", ""))
+    return shorten(without_secrets(text, secrets, anywhere=True), MAX_BODY_CHARS)
 
 
-def _spellings(values: Iterable[str]) -> set[str]:
-    """Return the ways in which a service may echo the values: whole or in part, and escaped for a URL or for JSON."""
-    parts = {part for value in values for part in (value, *_credentials(value))}
-    escaped = {json.dumps(part, ensure_ascii=is_ascii)[1:-1] for part in parts for is_ascii in (True, False)}
-    escaped |= {part.replace("/", "\\/") for part in escaped}
-    return (parts | escaped | {encode(part) for part in parts for encode in (quote, quote_plus)}) - {""}
-
-
-def _credentials(value: str) -> list[str]:
-    """Return the secret parts of a header value such as ``Bearer TOKEN`` or ``session=ID; theme=dark``."""
-    return [*value.split(None, 1)[1:], *re.findall(r'="?([^;,\s"=]+)', value)]
+def _quote_header(name: str, value: str, secrets: Sequence[str]) -> str:
+    text = one_line(header_text(value)[:MAX_CHARS])
+    return shorten(without_secrets(text, secrets, anywhere=name not in REQUEST_ID_HEADERS), MAX_HEADER_CHARS)

@@ -1,9 +1,7 @@
 """Compare the results of HTTP, TLS and DNS checks with their configured expectations (pure)."""
 
-import codecs
 import re
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 
 import dns.exception
 import dns.message
@@ -15,19 +13,27 @@ import msgspec
 
 from canary.config.checks import MAX_BODY_BYTES, DnsCheck, HttpCheck, TlsCheck
 from canary.config.json_path import equal, find
-from canary.kinds.content_coding import decompress
+from canary.kinds.content_coding import decode_body, decompress
+from fivenines_core.model.masking import MASK, SECRET_NAME, without_secrets
 
 _MAX_SHOWN_CHARS = 80
+_MAX_MASKED_CHARS = 2000
 
 
-def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body: bytes) -> tuple[str, str] | None:
-    """Return the reason code and detail of the first unmet expectation, or None. Header names must be lower case."""
+def http_problem(
+    check: HttpCheck, status: int, headers: Mapping[str, str], body: bytes, secrets: Sequence[str] = ()
+) -> tuple[str, str] | None:
+    """Return the reason code and detail of the first unmet expectation, or None.
+
+    Header names must be lower case. ``secrets`` are masked in the values that the detail quotes.
+    """
     if status not in check.expect_status:
         return "unexpected_status", f"status {status}, expected {', '.join(map(str, check.expect_status))}"
     for name, pattern in check.expect_headers.items():
         value = headers.get(name.lower())
         if value is None or not re.search(pattern, value):
-            return "header_mismatch", f"{name}: {_short(value)}, expected /{pattern}/"
+            shown = MASK if value and SECRET_NAME.search(name) else _short(value, secrets)
+            return "header_mismatch", f"{name}: {shown}, expected /{pattern}/"
     needs_body = bool(check.expect_body or check.expect_body_pattern or check.expect_json)
     if len(body) > check.max_body_bytes and (needs_body or check.max_body_bytes < MAX_BODY_BYTES):
         return "body_too_large", f"more than {check.max_body_bytes} bytes"
@@ -39,39 +45,19 @@ def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body
         return "body_mismatch", str(error)
     if len(content) > check.max_body_bytes:
         return "body_too_large", f"more than {check.max_body_bytes} bytes once unpacked"
-    return _body_problem(check, _decode_body(content, headers.get("content-type", "")), len(content))
+    return _body_problem(check, decode_body(content, headers.get("content-type", "")), len(content), secrets)
 
 
-def _decode_body(body: bytes, content_type: str) -> str:
-    """Decode a body by its byte order mark, its header or its first 1024 bytes.
-
-    See HTML, "Determining the character encoding". Valid UTF-8 is tried first, because many servers declare ISO-8859-1
-    whatever they send.
-    """
-    if body.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return body.decode("utf-16", "replace")
-    declared = re.search(
-        r"""(?i)(?:charset|encoding)\s*=\s*["']?([\w-]+)""", f"{content_type} {body[:1024].decode('latin-1')}"
-    )
-    charset = declared[1].lower() if declared else "utf-8"
-    if not charset.startswith(("utf-16", "iso-2022")):
-        with suppress(UnicodeDecodeError):
-            return body.decode("utf-8-sig")
-    with suppress(LookupError, ValueError):
-        return body.decode("cp1252" if charset in ("iso-8859-1", "latin1") else charset, "replace")
-    return body.decode("utf-8", "replace")
-
-
-def _body_problem(check: HttpCheck, text: str, size: int) -> tuple[str, str] | None:
+def _body_problem(check: HttpCheck, text: str, size: int, secrets: Sequence[str]) -> tuple[str, str] | None:
     for part in check.expect_body:
         if part not in text:
-            return "body_mismatch", f"no {_short(part)} in {size} bytes"
+            return "body_mismatch", f"no {_short(part, secrets)} in {size} bytes"
     if check.expect_body_pattern and not re.search(check.expect_body_pattern, text):
         return "body_mismatch", f"nothing like /{check.expect_body_pattern}/ in {size} bytes"
-    return _json_problem(check, text) if check.expect_json else None
+    return _json_problem(check, text, secrets) if check.expect_json else None
 
 
-def _json_problem(check: HttpCheck, text: str) -> tuple[str, str] | None:
+def _json_problem(check: HttpCheck, text: str, secrets: Sequence[str]) -> tuple[str, str] | None:
     try:
         document = msgspec.json.decode(text)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
@@ -79,7 +65,7 @@ def _json_problem(check: HttpCheck, text: str) -> tuple[str, str] | None:
     for path, wanted in check.expect_json.items():
         actual = find(document, path)
         if not equal(actual, wanted):
-            return "json_mismatch", f"{path} is {_short(actual)}, expected {_short(wanted)}"
+            return "json_mismatch", f"{path} is {_short(actual, secrets)}, expected {_short(wanted, secrets)}"
     return None
 
 
@@ -92,8 +78,8 @@ def min_days_left(check: TlsCheck, validity_days: float) -> float:
     return min(14.0, validity_days / 6) if check.min_days is None else check.min_days
 
 
-def _short(value: object) -> str:
-    text = repr(value)
+def _short(value: object, secrets: Sequence[str]) -> str:
+    text = without_secrets(repr(value)[:_MAX_MASKED_CHARS], secrets, anywhere=True)
     return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
 
 

@@ -20,7 +20,7 @@ def secret_headers(check: HttpCheck) -> dict[str, str]:
     return headers
 
 
-def secret_values(check: HttpCheck) -> list[str]:
-    """Return the secrets that the check sends, as they are on the wire and in their files."""
+def file_secrets(check: HttpCheck) -> list[str]:
+    """Return the secrets that the check reads from files, as they are on the wire and in their files."""
     password = [read_secret(check.password_file)] if check.password_file else []
     return [*secret_headers(check).values(), *password]

@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from canary.reporting.counts import BatchContent, readings_as_unobserved
+from fivenines_core.wire import attributes
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import Reading, Unobserved
@@ -69,12 +70,12 @@ class SpoolStorage(Protocol):
 
 def cost(content: BatchContent) -> int:
     """Return an upper estimate of the content's size as JSON, in bytes."""
-    failures = sum(len(reading.failures) for reading in content.readings)
-    return (
-        200
-        + _READING_COST * len(content.readings)
-        + _FAILURE_COST * failures
-        + _UNOBSERVED_COST * len(content.unobserved)
+    return 200 + sum(map(_reading_cost, content.readings)) + _UNOBSERVED_COST * len(content.unobserved)
+
+
+def _reading_cost(reading: Reading) -> int:
+    return _READING_COST + sum(
+        _FAILURE_COST + (attributes.MAX_BYTES if failure.attributes else 0) for failure in reading.failures
     )
 
 
@@ -133,7 +134,7 @@ def _pack_readings(readings: list[Reading], size: int) -> list[BatchContent]:
     current: list[Reading] = []
     total = 0
     for reading in readings:
-        reading_cost = _READING_COST + _FAILURE_COST * len(reading.failures)
+        reading_cost = _reading_cost(reading)
         if current and (len(current) >= size or total + reading_cost > MAX_BATCH_COST - 200):
             packed.append(BatchContent(readings=tuple(current)))
             current, total = [], 0

@@ -3,14 +3,20 @@
 import asyncio
 import json
 import logging
+import math
 import ssl
 from collections.abc import Callable
+from dataclasses import replace
+from time import monotonic
 from urllib.parse import urlsplit
+
+import msgspec
 
 from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.transport import SendResult
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.codec import Batch, encode_batch
 
 logger = logging.getLogger("canary")
 
@@ -19,6 +25,8 @@ POST_TIMEOUT_SECONDS = 3.0
 REJECTION_STATUSES = frozenset({400, 413, 422})
 NOT_STORED_ERRORS = frozenset({"busy", "unauthorized"})
 """Error codes that guarantee the batch was not stored. After ``storage_unavailable`` it may still have been."""
+OLD_COLLECTOR_SECONDS = 300.0
+"""How long failures are sent without their attributes after a collector of an older version has refused those."""
 
 
 class HttpTransport:
@@ -42,24 +50,32 @@ class HttpTransport:
         )
         self._ready_request = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode()
         self._connection: HttpConnection | None = None
+        self._attributes_refused_at = -math.inf
 
     async def offer(self, bound: BoundBatch) -> SendResult:
         """POST the batch. If no connection can be opened, it is certainly not stored."""
-        request = (
-            f"{self._post_head}{bearer(self._token())}Content-Length: {len(bound.body)}\r\n\r\n".encode() + bound.body
-        )
         try:
             connection = await self._ensure_connection()
         except OSError as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.NOT_TAKEN
+        body = bound.body if self._accepts_attributes else encode_batch(_without_attributes(bound.batch))
+        request = f"{self._post_head}{bearer(self._token())}Content-Length: {len(body)}\r\n\r\n".encode() + body
         try:
             async with asyncio.timeout(POST_TIMEOUT_SECONDS):
                 response = await self._send(connection, request)
         except (OSError, MalformedHttp) as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.IN_DOUBT
+        if self._accepts_attributes and response.status == 400 and b"unknown field `attributes`" in response.body:
+            logger.warning("collector %s is too old to store response excerpts; upgrade it", self.name)
+            self._attributes_refused_at = monotonic()
+            return await self.offer(bound)
         return self._interpret(response)
+
+    @property
+    def _accepts_attributes(self) -> bool:
+        return monotonic() - self._attributes_refused_at >= OLD_COLLECTOR_SECONDS
 
     async def probe(self) -> bool:
         """Return True if the collector's ``/ready`` responds with 200."""
@@ -106,6 +122,14 @@ class HttpTransport:
         if self._connection is not None:
             self._connection.abort()
             self._connection = None
+
+
+def _without_attributes(batch: Batch) -> Batch:
+    readings = tuple(
+        replace(reading, failures=tuple(replace(failure, attributes=None) for failure in reading.failures))
+        for reading in batch.readings
+    )
+    return msgspec.structs.replace(batch, readings=readings)
 
 
 def bearer(token: str | None) -> str:

@@ -195,6 +195,7 @@ class Recorder:
             request_id=trace.request_id,
             detail=verdict.detail,
             asked=result.request_summary,
+            attributes=trace.attributes,
             lateness_ms=_round(max(0.0, result.started - result.intended) * 1000),
             dns_ms=_round_optional(trace.dns_ms),
             tcp_ms=_round_optional(trace.tcp_ms),

@@ -12,6 +12,7 @@ import msgspec
 
 from collector.ingest import sequence, shape
 from collector.ingest.sequence import Ranges
+from fivenines_core.wire import attributes
 from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, WireError, decode_batch
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, OperationClass, Vantage
@@ -171,6 +172,9 @@ def _check_reading(reading: Reading, batch: Batch, path: str, at: float, late_se
         )
     for i, failure in enumerate(reading.failures):
         _check_time(failure.at, f"{path}.failures[{i}].at", at, late_seconds)
+        if failure.attributes and not attributes.within_limits(failure.attributes):
+            limits = f"{attributes.MAX_ATTRIBUTES} keys of {attributes.MAX_KEY_CHARS} characters, {attributes.MAX_BYTES} bytes"
+            raise RejectedError(RejectionReason.TEXT_LENGTH, f"{path}.failures[{i}].attributes: at most {limits}")
 
 
 def decide(batch: Batch, seen: Ranges) -> Accepted | Duplicate:

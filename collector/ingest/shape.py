@@ -26,6 +26,7 @@ _BY_FIELD: dict[str, Any] = {
     "host": _NAME,
     "boot": _NAME,
     "detail": _LONG_TEXT,
+    "attributes": _LONG_TEXT,
     "count": _COUNT,
     "counts": _COUNT,
     "latency": _COUNT,

@@ -2,13 +2,15 @@
 
 The ``part`` setting names the metric label whose value is the component. The ledger (the collector's database) stores
 each component in its ``table`` column as ``service/component``. For example, with ``part: route``, requests to the
-service ``shop`` with the label ``route="/cart"`` are counted under ``shop/cart``.
+service ``shop`` with the label ``route="/cart"`` are counted under ``shop/cart``. Tokens in a path are masked.
 """
 
 from collections.abc import Mapping
+from functools import lru_cache
 
 from collector.config.scrape import ServiceCounters
 from collector.ingest.shape import TEXT_LENGTH_MAX
+from fivenines_core.model.masking import path_tokens, without_secrets
 
 PARTS_MAX = 200
 """The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
@@ -29,9 +31,12 @@ class ServiceComponents:
         """Return the ledger table name for requests with these labels, or None for a route that canaries probe."""
         if self._label is None:
             return f"{self._service}/{UNSPLIT}"
-        component = _normalize_route(labels.get(self._label, ""))
+        route = labels.get(self._label, "")
+        component = _normalize_route(route)
         if component in self._probed:
             return None
+        if route.startswith("/") and component not in self._known:
+            component = _normalize_route(_without_tokens(route))
         return f"{self._service}/{self._admit(component)}"
 
     @property
@@ -53,6 +58,11 @@ class ServiceComponents:
             return OTHER
         self._known.add(component)
         return component
+
+
+@lru_cache(maxsize=16_384)
+def _without_tokens(path: str) -> str:
+    return without_secrets(path, anywhere=True) if path_tokens(path) else path
 
 
 def _normalize_route(route: str) -> str:

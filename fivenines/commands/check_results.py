@@ -11,6 +11,9 @@ from canary.client.classify import Verdict
 from canary.client.trace import Trace
 from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck
 from fivenines.commands.remedies import suggest_remedy
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.wire.attributes import BODY, response_headers
 
 OK, FAILS = "ok", "FAILS"
 
@@ -33,19 +36,32 @@ class CheckResult(msgspec.Struct, frozen=True):
         return not self.verdict.reason
 
     @property
+    def body(self) -> str | None:
+        """The start of a failed check's response."""
+        return (self.trace.attributes or {}).get(BODY)
+
+    @property
+    def remedy(self) -> str | None:
+        """A suggested fix for a failed check. It may quote the response's Location header."""
+        if self.passed:
+            return None
+        return without_secrets(one_line(suggest_remedy(self.verdict.reason, self.trace)), anywhere=True)
+
+    @property
     def problem(self) -> str:
-        """The failure reason, its detail and a suggested fix; empty if the check passed."""
+        """The failure reason, its detail, the response and a suggested fix; empty if the check passed."""
         if self.passed:
             return ""
         detail = f" ({self.verdict.detail})" if self.verdict.detail else ""
-        return f"{self.verdict.reason}{detail}. {suggest_remedy(self.verdict.reason, self.trace)}"
+        response = f' Response: "{self.body}".' if self.body else ""
+        return f"{self.verdict.reason}{detail}.{response} {self.remedy}"
 
 
 def check_target(check: AnyCheck) -> str:
-    """Return the check's target: a URL, a DNS query, a Python function or ``host:port``."""
+    """Return the check's target: a URL without secrets, a DNS query, a Python function or ``host:port``."""
     match check:
         case HttpCheck():
-            return check.url
+            return without_secrets(check.url)
         case DnsCheck():
             return f"{check.query} {check.type}"
         case PythonCheck():
@@ -83,7 +99,9 @@ def as_json(result: CheckResult) -> dict[str, Any]:
         "ok": result.passed,
         "reason": verdict.reason or None,
         "detail": verdict.detail,
-        "remedy": None if result.passed else suggest_remedy(verdict.reason, trace),
+        "body": result.body,
+        "headers": response_headers(trace.attributes or {}) or None,
+        "remedy": result.remedy,
         "ms": {name: None if ms is None else round(ms, 3) for name, ms in _phase_times(trace).items()},
         "status": trace.status,
         "bytes": None if trace.status is None else len(trace.body),

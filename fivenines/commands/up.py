@@ -10,6 +10,7 @@ from fivenines.config import Config
 from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.part import run
 from fivenines.embedded.preflight import StartupConflict
+from fivenines_core.model.masking import without_secrets
 
 
 def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: QuietOption = False) -> None:
@@ -51,4 +52,4 @@ def _describe_destination(destination: Destination, config: Config) -> str:
         return ", ".join(destination.smtp.recipients)
     if destination.kind == "log":
         return destination.url or str(config.cfa.data_dir / "pages.log")
-    return destination.name or destination.url or destination.kind
+    return destination.name or without_secrets(destination.url) or destination.kind

@@ -18,6 +18,7 @@ from fivenines.config.defaults import Defaults
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import candidate_urls, service_name_from_url
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 
 SCHEME_INDEPENDENT_REASONS = ("dns_", "certificate_")
@@ -83,7 +84,7 @@ def watch(
         with spinner("waiting for the first answers"):
             results = asyncio.run(_probe_urls(urls, name, loaded))
     except ValueError as error:
-        fail(f"fivenines watch: {error}")
+        fail(f"fivenines watch: {without_secrets(str(error), anywhere=True)}")
     for result in results:
         typer.echo("\n".join(format_steps(result)))
         if version_header and result.trace.status:
@@ -200,11 +201,9 @@ def _new_checks(
             by_service.setdefault(service, []).append({"get": check.url, **extras} if extras else check.url)
         else:
             service = existing.service or existing.name
-            typer.echo(f"{check.url} is watched already, as {service}.")
+            typer.echo(f"{without_secrets(check.url)} is watched already, as {service}.")
             if version_header and not existing.version_header:
-                typer.echo(
-                    f"To read its version, write its check as {{get: {check.url}, version_header: {version_header}}}."
-                )
+                typer.echo(f"To read its version, write its check as {{get: URL, version_header: {version_header}}}.")
         services.append(service)
     return by_service, services
 

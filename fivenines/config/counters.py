@@ -11,6 +11,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from collector.config.scrape import CountedRequests
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
+from fivenines_core.model.masking import path_fingerprint, without_secrets
 
 
 def _server_url(value: Any) -> str:
@@ -105,4 +106,7 @@ def counter_settings(
 def _target_name(service: str, url: str) -> str:
     """Name a scrape target after both service and server, because one server may count for several services."""
     parts = urlsplit(url)
-    return f"{service}/{parts.netloc}{'' if parts.path == '/metrics' else parts.path.rstrip('/')}"
+    path = "" if parts.path == "/metrics" else parts.path.rstrip("/")
+    if digest := path_fingerprint(path):
+        path = f"{without_secrets(path, anywhere=True)}/{digest}"
+    return f"{service}/{parts.netloc}{path}"

@@ -50,6 +50,11 @@ class Defaults(BaseModel):
         description="The CA file that verifies the certificates in https:// and tls:// checks. Defaults to the "
         "system's CAs.",
     )
+    excerpt: bool = Field(
+        True,
+        description="If true, a failed check carries the start of the response and a few of its headers, without "
+        "secrets. Turn it off if responses may hold personal data.",
+    )
     page_after: _Seconds | None = Field(
         None,
         description="How long checks must fail before they page, such as 2m. If unset, the time is derived from "

@@ -23,10 +23,11 @@ from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.notify import Notices
 from fivenines.config.short_checks import UNNAMED, Asked, expand_check
 from fivenines.config.slow import Slow
+from fivenines_core.model.masking import path_fingerprint, without_secrets
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _NAME_LENGTH = 60
-_CHECK_SETTINGS = ("every", "within", "ca_file", "page_after", "quorum")
+_CHECK_SETTINGS = ("every", "within", "ca_file", "excerpt", "page_after", "quorum")
 GLOBAL_OBJECTIVE = 0.99999
 """The availability that the DynamoDB SLA promises for global tables."""
 
@@ -150,7 +151,7 @@ class Service(Defaults):
             raise ValueError("say what to ask: {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}")
         if self.replicas and not self.dynamodb:
             raise ValueError("replicas are the regions of a global table: add {dynamodb: URL}")
-        unused = [key for key in _CHECK_SETTINGS if getattr(self, key) is not None]
+        unused = [key for key in _CHECK_SETTINGS if getattr(self, key) != Defaults.model_fields[key].default]
         if unused and not self.all_checks:
             raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
         return self
@@ -233,6 +234,8 @@ def _inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -
     }
     if isinstance(check, HttpCheck | TlsCheck):
         inherited["ca_file"] = check.ca_file or service.ca_file or defaults.ca_file
+    if isinstance(check, HttpCheck | TcpCheck) and "excerpt" not in check.model_fields_set:
+        inherited["excerpt"] = (service if "excerpt" in service.model_fields_set else defaults).excerpt
     if isinstance(check, AddressedCheck) and not check.addresses:
         inherited["addresses"] = service.addresses
     if isinstance(check, HttpCheck) and not check.version_header:
@@ -277,17 +280,25 @@ def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
 
 
 def check_name(service: str, check: AnyCheck) -> str:
-    """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``."""
+    """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``.
+
+    Tokens in the path are left out, and a digest at the end tells apart checks that differ only in those.
+    """
     if check.name != UNNAMED:
         return check.name
+    digest = ""
     match check:
         case HttpCheck():
-            suffix = re.sub(r"[^A-Za-z0-9._-]+", "-", urlsplit(check.url).path).strip("-._")
+            path = urlsplit(check.url).path
+            if digest := path_fingerprint(path):
+                path = without_secrets(path, anywhere=True)
+            suffix = re.sub(r"[^A-Za-z0-9._-]+", "-", path).strip("-._")
         case TcpCheck():
             suffix = f"tcp-{check.port}"
         case _:
             suffix = check.kind
-    return f"{service}-{suffix}"[:_NAME_LENGTH] if suffix else service[:_NAME_LENGTH]
+    name = f"{service}-{suffix}" if suffix else service
+    return f"{name[: _NAME_LENGTH - len(digest) - 1]}-{digest}" if digest else name[:_NAME_LENGTH]
 
 
 def unique_name(name: str, used_names: dict[str, int]) -> str:

@@ -23,7 +23,7 @@ from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"

@@ -8,6 +8,7 @@ from typing import Any
 
 from fivenines_core.io.yaml_tree import Node
 from fivenines_core.io.yaml_values import SchemaShape
+from fivenines_core.model.masking import without_secrets as without_secrets  # noqa: PLC0414
 
 MAX_ERRORS_SHOWN = 20
 _MESSAGES = {
@@ -45,16 +46,6 @@ _KEYS_OF_OTHER_TOOLS = {
     "status": ("expect_status",),
 }
 """Keys that other monitoring tools use, mapped to our equivalents."""
-_LOGIN = re.compile(
-    r"(?<=://)\S+@|(?<![^\s'\"])(?!mailto:)[^\s:/'\"]+:(?!//)\S+@|(?<=://)[^\s/:]+:(?!\d|PORT)[^@;]{1,99}@"
-)
-_QUERY = re.compile(r"\?[\w-]+=[^\s'\"]+")
-
-
-def without_secrets(message: str) -> str:
-    """Return the message with the login and query string removed from every URL in it."""
-    message = re.sub(r"\S{500,}", "…", message)  # such long strings are unreadable, and _LOGIN is slow on them
-    return _QUERY.sub("?…", _LOGIN.sub("…@", message))
 
 
 def format_error_list(lines: Iterable[str]) -> str:

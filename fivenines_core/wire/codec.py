@@ -128,6 +128,11 @@ def encode(value: object) -> bytes:
     return msgspec.json.encode(value)
 
 
+def encode_batch(batch: Batch) -> bytes:
+    """Encode a batch without its null ``attributes``, because an older collector refuses that field even if null."""
+    return encode(batch).replace(b',"attributes":null', b"")  # within a JSON string, the quotes would be escaped
+
+
 def _decode(data: bytes, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(data, type=kind)

@@ -131,4 +131,6 @@ class Observation:
     total_ms: float = 0.0
     software_version: str | None = None
     asked: str | None = None
-    """A check's request, without the query string, which may hold a secret: ``POST https://shop.example/orders``."""
+    """A check's request, without the query string or tokens: ``POST https://shop.example/orders``."""
+    attributes: dict[str, str] | None = None
+    """Facts particular to the kind of check, such as its response (:mod:`fivenines_core.wire.attributes`)."""

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 
 from canary.client.clock import Clock
@@ -87,6 +88,20 @@ async def test_a_refused_batch_does_not_block_those_after_it() -> None:
             await collector.until(lambda: any(b.unobserved for b in collector.batches))
         assert [u.reason for b in collector.batches for u in b.unobserved] == ["refused"]
         assert [b.sequence for b in collector.batches] == list(range(1, len(collector.batches) + 1))
+
+
+async def test_an_older_collector_gets_every_failure_without_its_attributes() -> None:
+    """It refuses a batch with an unknown field, and a failure that is lost would never page."""
+    failures = [observation(1.0), replace(observation(2.0), attributes={"body": ',"attributes":null'})]
+    for knows_attributes, expected in ((True, failures), (False, [observation(1.0), observation(2.0)])):
+        async with collector_server() as collector, reporting(collector.url) as (tally, reporter):
+            collector.knows_attributes = knows_attributes
+            for count, failure in enumerate(failures, 1):
+                tally.failure(series(), failure)
+                reporter.flush_now()
+                await collector.until(lambda count=count: len(collector.readings()) == count)
+        assert [reading.failures[0] for reading in collector.readings()] == expected
+        assert not any(batch.unobserved for batch in collector.batches)
 
 
 async def test_a_lost_answer_holds_nothing_else_back() -> None:

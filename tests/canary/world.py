@@ -264,6 +264,7 @@ class FakeCollector:
         self.arrivals: list[Batch] = []
         self.statuses: list[int] = []
         self.lose_answers = 0
+        self.knows_attributes = True
         self.tokens: list[str | None] = []
         self.url = ""
         self.server: asyncio.Server | None = None
@@ -283,6 +284,10 @@ class FakeCollector:
                     writer.write(f"HTTP/1.1 {status} X\r\nContent-Length: 2\r\n\r\n{{}}".encode())
                     continue
                 self.tokens.append(headers.get("authorization"))
+                if not self.knows_attributes and b'"attributes":' in body:  # as release 5dc1857 responds
+                    out = b'{"error":"unknown_field","detail":"body: Object contains unknown field `attributes` - at"}'
+                    writer.write(f"HTTP/1.1 400 X\r\nContent-Length: {len(out)}\r\n\r\n".encode() + out)
+                    continue
                 status = self.statuses.pop(0) if self.statuses else 200
                 if status == 200:
                     self.take(decode_batch(body))

@@ -58,6 +58,8 @@ def test_a_good_batch_is_read_as_it_was_sent() -> None:
         ("readings.0.latency.3", -1, RejectionReason.NEGATIVE_COUNT, "latency"),
         ("readings.0.series.endpoint", "x" * 300, RejectionReason.TEXT_LENGTH, "endpoint"),
         ("readings.0.failures.0.detail", "x" * 3000, RejectionReason.TEXT_LENGTH, "detail"),
+        ("readings.0.failures.0.attributes", {"body": "x" * 3000}, RejectionReason.TEXT_LENGTH, "attributes"),
+        ("readings.0.failures.0.attributes", {"body": {"nested": 1}}, RejectionReason.MALFORMED, "attributes"),
         ("host", "", RejectionReason.TEXT_LENGTH, "host"),
         ("sequence", 0, RejectionReason.SEQUENCE_NOT_POSITIVE, "sequence"),
         ("sequence", "1", RejectionReason.MALFORMED, "sequence"),
@@ -167,3 +169,13 @@ def test_what_is_left_of_a_refused_batch_is_its_number_and_its_counts() -> None:
     ingest.check(left, at=now)
     again = ingest.build_placeholder(left, RejectionReason.TOO_OLD, at=now)
     assert [(u.reason, u.count) for u in again.unobserved] == [("refused_too_old", 3)]
+
+
+@pytest.mark.parametrize(
+    "attributes", [{f"key{n}": "" for n in range(17)}, {"k" * 65: ""}, {"a": "商" * 300, "b": "商" * 300}]
+)
+def test_attributes_are_bounded_in_number_and_size(attributes):
+    batch = ingest.read(change("readings.0.failures.0.attributes", attributes))
+    refused = refusal_of(lambda: ingest.check(batch, at=NOW))
+    assert refused.reason is RejectionReason.TEXT_LENGTH
+    assert "failures[0].attributes" in refused.detail

@@ -18,6 +18,7 @@ from tests.site import Site, site
 
 pytestmark = pytest.mark.end_to_end
 FIVENINES = str(Path(sys.executable).parent / "fivenines")
+KEY = "9aa3d95b3bc440fa88ea12eaa4456161"
 PATIENCE_SECONDS = 180.0
 """Long enough for any machine; how fast it is, the test prints."""
 
@@ -61,7 +62,8 @@ def first_page(hook: Site) -> tuple[float, dict[str, Any]]:
 
 def test_a_watched_service_that_begins_to_fail_pages(tmp_path: Path) -> None:
     with site() as shop, site() as hook:
-        with watching(tmp_path, shop.url("/health"), "--name", "shop", "--notify", f"webhook:{hook.url()}") as said:
+        url, webhook = shop.url(f"/{KEY}/health"), hook.url(f"/{KEY}")
+        with watching(tmp_path, url, "--name", "shop", "--notify", f"webhook:{webhook}") as said:
             assert "status 200" in said
             assert hook.posts == []
             shop.status = 500
@@ -70,6 +72,10 @@ def test_a_watched_service_that_begins_to_fail_pages(tmp_path: Path) -> None:
         print(f"\n{at - shop.failed_at:.1f} s from the first 500 to the page: {page['commonAnnotations']['summary']}")
     assert page["commonLabels"]["severity"] == "page"
     assert page["incident"]["reasons"].keys() == {"unexpected_status"}
+    example = page["incident"]["examples"][0]
+    assert (example["body"], example["detail"]) == ("hello", "status 500, expected 200")
+    assert "server" in example["headers"]
+    assert KEY not in f"{said}{page}{(tmp_path / '.fivenines/logs/fivenines.log').read_text()}"
     assert "shop" in page["commonAnnotations"]["description"].splitlines()[0]
 
 

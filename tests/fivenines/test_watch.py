@@ -179,3 +179,19 @@ def test_options_change_a_service_that_is_watched_already(here: Path, service: s
     assert (changed.name, changed.page_after_seconds, changed.objective) == ("shop", 120, 0.9995)
     assert watched(here) == [("shop", shop.url("/?a=1,2"))]
     assert "# ours" in here.read_text()
+
+
+@pytest.mark.parametrize("status", [200, 302, 500])
+def test_the_response_is_shown_and_no_key_is_printed(here: Path, status: int) -> None:
+    key = "9aa3d95b3bc440fa88ea12eaa4456161"
+    with site() as shop:
+        shop.status, shop.headers = status, {"Location": f"/v4/{key}?token=hunter2"}
+        url = shop.url(f"/v3/{key}?token=hunter2")
+        outputs = [watch(url, "--anyway").output, watch(url, "--anyway").output]
+        outputs += [RUN.invoke(app, ["config", "check", "--ask", *flags]).output for flags in ([], ["--json"])]
+    assert [url for _, url in watched(here)] == [url]
+    for output in outputs:
+        assert "/v3/***" in output
+        assert key not in output
+        assert "hunter2" not in output
+        assert ("hello" in output) == (status != 200)

@@ -16,6 +16,7 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.subject import Subject, subject_of
+from fivenines_core.wire.attributes import BODY, response_headers
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -197,6 +198,7 @@ def _failures_of(reading: Reading) -> list[Observation]:
 
 
 def _to_failure(subject: Subject, observation: Observation, host: str, now: float, *, is_planned: bool) -> Failure:
+    attributes = observation.attributes or {}
     example = FailureExample(
         at=min(float(observation.at), now),
         host=host,
@@ -208,6 +210,8 @@ def _to_failure(subject: Subject, observation: Observation, host: str, now: floa
         status=observation.status,
         detail=observation.detail,
         asked=observation.asked,
+        body=attributes.get(BODY),
+        headers=response_headers(attributes) or None,
     )
     is_wrong, phase = observation.outcome is Outcome.WRONG_ANSWER, observation.phase and str(observation.phase)
     return Failure((subject.check, subject.address or ""), subject.location, is_planned, is_wrong, phase, example)

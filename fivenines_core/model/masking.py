@@ -1,0 +1,90 @@
+"""Remove secrets from any text that people or other systems see: messages, names, labels and logs (pure)."""
+
+import hashlib
+import html
+import json
+import re
+from collections.abc import Iterable, Iterator
+from urllib.parse import quote, quote_plus, unquote
+
+from fivenines_core.model.tokens import Span, token_spans
+
+MASK = "***"
+MIN_EMBEDDED_CHARS = 4
+"""A shorter secret is masked only where it stands alone, because it also occurs by chance within words."""
+
+SECRET_NAME = re.compile(r"(?i)key|token|secret|pass|pwd|auth|sig|cookie|session|credential")
+"""Matches part of the name of a header, parameter or field whose value is secret."""
+
+_LONG_WORD = re.compile(r"[!#-~]{500,}")
+"""Such a string is unreadable, and slow to search."""
+_LOGIN = re.compile(
+    r"""
+      (?<=://)(?!(?:[\w-]+(?:\.[\w-]+)+|localhost)(?::\d+)?/)\S{1,500}@  # an @ after a host name is part of the path
+    | (?<![^\s'"])(?!mailto:)[^\s:/'"]+:(?!//)\S{1,500}@
+    | (?<=://)[^\s/:]+:(?!\d|PORT)[^@;]{1,99}@
+    """,
+    re.VERBOSE,
+)
+_QUERY = re.compile(r"""(://[^\s'"?]*\?)[^\s'"]+|([?#])[\w-]+=[^\s'"]+""")
+_URL_PATH = re.compile(r"://[^\s/'\"]*(/[^\s\"]*)")
+_ASSIGNED = re.compile(
+    r"""(?ix) (?:passw(?:or)?d|pwd|secret|token|api[_-]?key|authorization|cookie)
+    (?: ["']\s*[:=]\s*(?:"((?:[^"\\]|\\.)+)|'([^']+)) | =["']?([^\s&;,"']+) )
+    | \bbearer\s+((?=\S*\d)[\w.~+/=-]{8,})"""
+)
+
+
+def without_secrets(text: str, secrets: Iterable[str] = (), *, anywhere: bool = False) -> str:
+    """Return the text without ``secrets``, and without the login, query and token-like path parts of any URL in it.
+
+    With ``anywhere``, tokens and passwords outside URLs are masked too. Use it for text that comes from a monitored
+    service, but not for our own messages, whose ids would look like tokens.
+    """
+    text = _LONG_WORD.sub("…", text)
+    spans = [*_secret_spans(text, secrets), *(_foreign_spans(text) if anywhere else _path_spans(text))]
+    return _QUERY.sub(r"\1\2…", _LOGIN.sub("…@", _mask(text, spans)))
+
+
+def path_tokens(path: str) -> list[str]:
+    """Return the token-like parts of a URL's path."""
+    return [path[start:end] for start, end in token_spans(path)]
+
+
+def path_fingerprint(path: str) -> str:
+    """Return a short digest that tells apart paths with different tokens, or "" if the path has none."""
+    return hashlib.sha256(unquote(path).encode()).hexdigest()[:6] if path_tokens(path) else ""
+
+
+def _path_spans(text: str) -> Iterator[Span]:
+    for url in _URL_PATH.finditer(text):
+        yield from ((url.start(1) + start, url.start(1) + end) for start, end in token_spans(url[1]))
+
+
+def _foreign_spans(text: str) -> Iterator[Span]:
+    yield from token_spans(text)
+    yield from (match.span(match.lastindex or 0) for match in _ASSIGNED.finditer(text))
+
+
+def _secret_spans(text: str, secrets: Iterable[str]) -> Iterator[Span]:
+    for value in {spelling for secret in secrets for spelling in _spellings(secret)} - {""}:
+        pattern = re.escape(value) if len(value) >= MIN_EMBEDDED_CHARS else rf"(?<!\w){re.escape(value)}(?!\w)"
+        yield from (match.span() for match in re.finditer(pattern, text, re.IGNORECASE))
+
+
+def _spellings(secret: str) -> set[str]:
+    """Return the ways in which a service may echo a secret: as it is, or escaped for JSON, Python, HTML or a URL."""
+    in_json = {json.dumps(secret, ensure_ascii=is_ascii)[1:-1] for is_ascii in (True, False)}
+    in_url = {quote(secret), quote(secret, safe=""), quote_plus(secret)}
+    plain = {secret, " ".join(secret.split()), repr(secret)[1:-1], html.escape(secret)}
+    return plain | in_json | {text.replace("/", "\\/") for text in in_json} | in_url
+
+
+def _mask(text: str, spans: Iterable[Span]) -> str:
+    """Mask all spans at once, so that masking one secret cannot hide another that overlaps it."""
+    masked, position = "", 0
+    for start, end in sorted(spans):
+        if start > position or not masked:
+            masked += text[position:start] + MASK
+        position = max(position, end)
+    return masked + text[position:]
