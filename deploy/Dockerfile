@@ -2,8 +2,8 @@
 FROM python:3.13-slim
 
 WORKDIR /opt/fivenines
-COPY requirements/run.txt requirements/run.txt
-RUN python -m pip install --no-cache-dir --require-hashes --requirement requirements/run.txt
+COPY requirements/image.txt requirements/image.txt
+RUN python -m pip install --no-cache-dir --require-hashes --requirement requirements/image.txt
 COPY pyproject.toml README.md LICENSE ./
 COPY canary canary
 COPY cfa cfa

@@ -69,7 +69,7 @@ def _build_destination(name: str, settings: DestinationConfig, config: CfaConfig
         case "smtp":
             return SmtpDestination(name, _required(settings.smtp), context)
         case "apprise":
-            return AppriseDestination(name, _required(settings.url_file), context)
+            return AppriseDestination(name, _required(settings.url_file), context, dedup_prefix=prefix)
 
 
 def _required(value: T | None) -> T:

@@ -192,12 +192,13 @@ class _DestinationWorker:
                 [pending.notification for pending in batch], [pending.number for pending in batch]
             )
         except DeliveryFailed as failure:
-            await self._record_failure(batch, failure, self._outbox._clock())
+            accepted = tuple(pending for pending in batch if pending.notification.key in failure.accepted)
+            if accepted:
+                await self._record_delivery(accepted, None)
+            remaining = tuple(pending for pending in batch if pending.notification.key not in failure.accepted)
+            await self._record_failure(remaining, failure, self._outbox._clock())
         else:
-            now = self._outbox._clock()
-            await self._mark(partial(self._store.mark_delivered, [pending.number for pending in batch], now, remark))
-            self._outbox.remarks[self._destination.name] = remark
-            self._record_success(batch, now)
+            await self._record_delivery(batch, remark)
         finally:
             self._release({pending.notification.incident.id for pending in batch})
 
@@ -243,8 +244,10 @@ class _DestinationWorker:
                 failure,
             )
 
-    def _record_success(self, batch: Batch, now: float) -> None:
-        name = self._destination.name
+    async def _record_delivery(self, batch: Batch, remark: str | None) -> None:
+        name, now = self._destination.name, self._outbox._clock()
+        await self._mark(partial(self._store.mark_delivered, [pending.number for pending in batch], now, remark))
+        self._outbox.remarks[name] = remark
         self._outbox.delivered_at[name] = now
         counts_as_first = name != LOG or len(self._outbox.names) == 1
         for pending in batch:
@@ -290,7 +293,7 @@ class _DestinationWorker:
             waited = clock() - began
             left = min(ATTEMPT_TIMEOUT_SECONDS - waited, self._outbox._lease_seconds_left())
             if left <= 0:
-                raise DeliveryFailed(f"no answer within {waited:.0f} s")
+                raise DeliveryFailed(f"no response within {waited:.0f} s")
             if waited >= UNANSWERED_SECONDS and not incidents <= self._slow:
                 self._slow |= incidents
                 self._wake.set()

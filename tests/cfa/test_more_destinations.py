@@ -144,7 +144,7 @@ async def test_a_signed_webhook_is_verified_as_the_documentation_says(tmp_path: 
 
 
 def verified(key: bytes, body: bytes, header: str, now: float) -> bool:
-    """The snippet of docs/guide/delivery.md."""
+    """The snippet of docs/reference/destinations.md."""
     fields = dict(part.split("=", 1) for part in header.split(","))
     expected = hmac.new(key, fields["t"].encode() + b"." + body, hashlib.sha256).hexdigest()
     return hmac.compare_digest(expected, fields["v1"]) and abs(now - int(fields["t"])) <= 300
@@ -178,13 +178,13 @@ async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: 
         None, ticket["Message-ID"], trigger["Message-ID"], None,
     ]  # fmt: skip
     assert resolve["References"].split() == [ticket["Message-ID"], trigger["Message-ID"]]
-    assert trigger["Subject"] == "[local] PAGE shop, az1: HTTP 500 on POST /orders"
-    assert (resolve["Subject"], ticket["Subject"][:14]) == (f"Re: {trigger['Subject']}", "[local] TICKET")
-    assert resolve.get_content().startswith("RESOLVED ")
+    assert trigger["Subject"] == "PAGE shop, az1: HTTP 500 on POST /orders"
+    assert (resolve["Subject"], ticket["Subject"][:6]) == (f"Re: {trigger['Subject']}", "TICKET")
+    assert resolve.get_body(("plain",)).get_content().startswith("RESOLVED ")
     assert trigger["X-Fivenines-Alert"] == "CustomerFacingAlarm"
     assert both["Message-ID"] != trigger["Message-ID"]
-    assert both["Subject"].strip().startswith("[local] RESOLVED (+1 more) ")
-    assert f"{CONSOLE}/incidents/i-one" in trigger.get_content()
+    assert both["Subject"].strip().startswith("RESOLVED (+1 more) ")
+    assert f"{CONSOLE}/incidents/i-one" in trigger.get_body(("plain",)).get_content()
     assert mailbox.encrypted == [security != "plain"] * 5
 
 

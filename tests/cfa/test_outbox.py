@@ -193,6 +193,27 @@ async def test_a_slow_receiver_gets_a_page_once_and_holds_up_no_other(tmp_path: 
     assert len(place.taken) == 2
 
 
+async def test_the_part_of_a_batch_that_arrived_is_not_sent_again(tmp_path: Path) -> None:
+    class Halfway(Place):
+        async def send_together(self, notifications: Sequence[Notification], now: float) -> None:
+            self.taken.append(notifications[0].key)
+            failure = DeliveryFailed("HTTP 429")
+            failure.accepted = frozenset(self.taken)
+            raise failure
+
+    place, clock = Halfway("chat"), HandClock()
+    with StateStore(tmp_path / "s") as store:
+        put(store, Planner(("chat",), "local"), ("a", "trigger"), ("b", "trigger"))
+        outbox = Outbox(store, [place], paces={"chat": Pacer(can_batch=True, group_seconds=5)}, clock=clock)
+        async with running(outbox.run()):
+            await eventually(lambda: outbox.outcomes["chat", "failed"])
+            assert store.pending_counts() == {"chat": 1}
+            clock.at += 10
+            outbox.wake()
+            await eventually(lambda: not store.pending_counts())
+    assert place.taken == ["i-a/trigger/1", "i-b/trigger/1"]
+
+
 async def test_no_delivery_goes_on_without_the_lease(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The other engine speaks from then on, so what hangs here is ended, however patient we are."""
     monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.02)

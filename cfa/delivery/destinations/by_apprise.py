@@ -5,15 +5,15 @@ other destination.
 """
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from cfa.delivery.destinations.apprise_plugin import Plugin, Step
 from cfa.delivery.destinations.http import read_secret
-from cfa.delivery.destinations.layout import digest_entries, digest_headline, message_of, tone_of
+from cfa.delivery.destinations.layout import Entry, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
 from cfa.messages.message import MessageContext
@@ -35,44 +35,54 @@ def import_apprise() -> Any:
 
 
 class AppriseDestination:
-    """A destination for one Apprise URL, which is read from a file because it contains a secret."""
+    """A destination for the Apprise URLs in a file, which keeps their secrets out of the configuration."""
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, url_file: Path, context: MessageContext) -> None:
+    def __init__(self, name: str, url_file: Path, context: MessageContext, *, dedup_prefix: str = "") -> None:
         """Create the destination. Raises :class:`MissingPackage` if Apprise is not installed."""
         self.name = name
         self._url_file = url_file
         self._context = context
+        self._dedup_prefix = dedup_prefix
         self._library = import_apprise()
-        logging.getLogger("apprise").setLevel(logging.CRITICAL)  # it logs addresses, which are secrets
+        for logger in ("apprise", "urllib3"):  # both log URLs, which are secrets
+            logging.getLogger(logger).setLevel(logging.CRITICAL)
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
 
-    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
+    async def send(self, notification: Notification, now: float) -> None:
         """Send one message. Raises ``DeliveryFailed``."""
-        message = message_of(notification, self._context)
-        await self._notify(message.first_line, message.body, tone_of(notification))
+        await self.send_together([notification], now)
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
-        """Send several notifications as one message. Raises ``DeliveryFailed``."""
-        entries = digest_entries(notifications, self._context)
-        headline = digest_headline(entries)
-        await self._notify(
-            headline.message.first_line, "\n".join(entry.message.first_line for entry in entries), headline.tone
-        )
+        """Send notifications in as few messages as each service allows. Raises ``DeliveryFailed``.
 
-    async def _notify(self, title: str, body: str, kind: str) -> None:
-        address = read_secret(self._url_file)
-        client = self._library.Apprise()
-        if not client.add(address):
-            raise DeliveryFailed(f"{self._url_file} does not hold an address that Apprise knows", permanent=True)
-        work = asyncio.get_running_loop().run_in_executor(
-            self._thread, lambda: bool(client.notify(title=title, body=body, notify_type=kind, body_format="text"))
+        One service's failure does not keep them from the others in the file.
+        """
+        loop, entries = asyncio.get_running_loop(), digest_entries(notifications, self._context)
+        accepted, failures = {notification.key for notification in notifications}, []
+        for steps in await loop.run_in_executor(self._thread, self._plan, entries):
+            completed: set[str] = set()
+            try:
+                for step in steps:
+                    await loop.run_in_executor(self._thread, step.run)
+                    completed.update(step.completes)
+            except DeliveryFailed as failure:
+                failures.append(failure)
+            accepted &= completed
+        if failures:
+            failures[0].accepted = frozenset(accepted)
+            raise failures[0]
+
+    def _plan(self, entries: Sequence[Entry]) -> list[list[Step]]:
+        """Read the file, and return the steps for each of its services."""
+        url, library = read_secret(self._url_file), self._library
+        client = library.Apprise(
+            asset=library.AppriseAsset(app_id="fivenines", app_desc="fivenines", image_url_mask="")
         )
-        with contextlib.suppress(TypeError):
-            if await work:
-                return
-        raise DeliveryFailed("Apprise could not deliver it")
+        if not client.add(url):
+            raise DeliveryFailed(f"{self._url_file} does not hold a valid Apprise URL", permanent=True)
+        return [Plugin(library, plugin, url, self._dedup_prefix).steps(entries) for plugin in client]
 
     async def close(self) -> None:
         """Shut down the worker thread."""

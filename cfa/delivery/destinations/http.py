@@ -14,15 +14,14 @@ import msgspec
 
 from cfa.config.destinations import Access, checked_url, is_loopback
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.refusal import describe, refusal
 from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
 
 CONNECT_SECONDS, RESPONSE_SECONDS = 5.0, 30.0
 """Timeouts. The response gets longer, because a slow receiver may already have the message and a retry repeats it."""
-MAX_RESPONSE_BYTES = 200
-RETRYABLE_STATUSES = frozenset({408, 425, 429})
-"""Client errors that may be gone at the next attempt."""
+MAX_RESPONSE_BYTES = 2000
 
 
 def read_secret(path: Path) -> str:
@@ -77,12 +76,13 @@ class JsonPoster:
             ) as response:
                 text = await _read_start(response)
                 if not 200 <= response.status < 300:
-                    raise _failure_from(response, text)
+                    wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
+                    raise refusal(response.status, describe(text, "" if isinstance(self._url, str) else url), wait)
                 return text
         except aiohttp.ConnectionTimeoutError as error:
             raise DeliveryFailed(f"no connection within {CONNECT_SECONDS:g} s") from error
         except TimeoutError as error:
-            raise DeliveryFailed(f"no answer within {RESPONSE_SECONDS:g} s") from error
+            raise DeliveryFailed(f"no response within {RESPONSE_SECONDS:g} s") from error
         except aiohttp.ClientResponseError as error:  # from a proxy, whose URL may hold a password
             raise DeliveryFailed(f"HTTP {error.status} {error.message}") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
@@ -119,12 +119,6 @@ async def _read_start(response: aiohttp.ClientResponse) -> str:
     with suppress(aiohttp.ClientError, OSError):
         return (await response.content.read(MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
     return ""
-
-
-def _failure_from(response: aiohttp.ClientResponse, text: str) -> DeliveryFailed:
-    wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
-    is_permanent = 300 <= response.status < 500 and response.status not in RETRYABLE_STATUSES
-    return DeliveryFailed(f"HTTP {response.status} {text}".strip(), wait_seconds=wait, permanent=is_permanent)
 
 
 def parse_retry_after(retry_after: str, now: float) -> float:

@@ -16,6 +16,7 @@ import hashlib
 import logging
 import socket
 from collections.abc import Sequence
+from dataclasses import replace
 from email.message import EmailMessage
 from email.utils import format_datetime
 from functools import cache
@@ -24,10 +25,11 @@ import aiosmtplib
 
 from cfa.config.destinations import SmtpConfig
 from cfa.delivery.destinations.http import read_secret
-from cfa.delivery.destinations.layout import digest_entries, digest_headline, message_of, printable
+from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline, message_of, printable
+from cfa.delivery.destinations.mail_html import mail_html
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
-from cfa.messages.message import MessageContext
+from cfa.messages.message import Message, MessageContext
 from fivenines_core.io.client_tls import client_tls
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
@@ -116,6 +118,7 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
 
 
 MAX_SUBJECT_CHARS = 200
+DEFAULT_REGION = "local"
 
 
 @cache
@@ -140,7 +143,7 @@ def build_mail(
 ) -> EmailMessage:
     """Build the mail for one notification.
 
-    The subject suits a phone's lock screen: severity, location and what fails. The body begins with what is new.
+    The subject suits a phone's lock screen: severity and what fails. The body begins with what is new.
     """
     incident, labels = notification.incident, notification.labels
     message = new_message(sender, recipients, now)
@@ -153,13 +156,15 @@ def build_mail(
         message["References"] = " ".join(parent_ids)
     content = message_of(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
-    subject = f"[{labels['region']}] {urgency} {printable(notification.title) or content.title}"
+    subject = _subject(
+        replace(content, heading=urgency, title=printable(notification.title) or content.title), labels["region"]
+    )
     message["Subject"] = one_line(subject if message["Message-ID"] in root_ids else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
     message["X-Fivenines-Alert"] = notification.labels["alertname"]
     if notification.notify == "trigger":
         message["Importance"] = "high"
-    message.set_content(content.text)
+    _set_body(message, [Entry(notification, content)])
     return message
 
 
@@ -175,15 +180,27 @@ def build_digest(
 
     It is not a reply to any earlier mail, because that would join the incidents' threads.
     """
-    rows, entries = notifications, digest_entries(notifications, context)
-    region = rows[0].labels["region"]
+    entries, region = digest_entries(notifications, context), notifications[0].labels["region"]
     message = new_message(sender, recipients, now)
-    message["Subject"] = one_line(f"[{region}] {digest_headline(entries).message.first_line}")
-    message["Message-ID"] = message_id(sender, "\n".join((*sorted(row.key for row in rows), region, *recipients)))
-    if any(row.notify == "trigger" for row in rows):
+    message["Subject"] = one_line(_subject(digest_headline(entries).message, region))
+    keys = sorted(notification.key for notification in notifications)
+    message["Message-ID"] = message_id(sender, "\n".join((*keys, region, *recipients)))
+    if any(notification.notify == "trigger" for notification in notifications):
         message["Importance"] = "high"
-    message.set_content("\n\n\n".join(entry.message.text for entry in entries))
+    _set_body(message, entries)
     return message
+
+
+def _subject(content: Message, region: str) -> str:
+    """Return the first line, after the region's name if it was given one."""
+    prefix = "" if region == DEFAULT_REGION else f"[{region}] "
+    return replace(content, heading=prefix + content.heading).first_line
+
+
+def _set_body(message: EmailMessage, entries: Sequence[Entry]) -> None:
+    """Add the text and the HTML. Quoted-printable passes through servers that accept only ASCII and short lines."""
+    message.set_content("\n\n\n".join(entry.message.text for entry in entries), cte="quoted-printable")
+    message.add_alternative(mail_html(entries), subtype="html", cte="quoted-printable")
 
 
 def new_message(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:

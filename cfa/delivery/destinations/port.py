@@ -14,7 +14,8 @@ class DeliveryFailed(Exception):
     ``wait_seconds`` is the delay that the destination requested (``Retry-After``), capped at
     :data:`MAX_RETRY_AFTER_SECONDS`. ``permanent`` means that retries will fail until the configuration changes. The
     outbox still retries, but also notifies the fallback destination at once. After a partial delivery, ``only`` lists
-    the recipients that still need the message.
+    the recipients that still need the message. If a batch took several messages, ``accepted`` holds the keys of the
+    notifications that were delivered before the failure.
     """
 
     def __init__(
@@ -24,6 +25,7 @@ class DeliveryFailed(Exception):
         self.wait_seconds = min(MAX_RETRY_AFTER_SECONDS, max(0.0, wait_seconds))
         self.permanent = permanent
         self.only = only
+        self.accepted: frozenset[str] = frozenset()
 
 
 class DestinationClient(Protocol):
@@ -56,5 +58,5 @@ class BatchingDestination(Protocol):
     """A destination that can send several notifications in one message."""
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
-        """Make one attempt to deliver all notifications in one message, like :meth:`DestinationClient.send`."""
+        """Make one attempt to deliver all notifications in as few messages as possible, like :meth:`DestinationClient.send`."""
         ...

@@ -6,6 +6,7 @@ from pathlib import Path
 from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.layout import Entry, digest_entries, message_of
+from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import MAX_DIGEST_ENTRIES, build_digest, build_message
 from cfa.incidents.notification import Notification
 from cfa.messages.message import MessageContext
@@ -26,10 +27,14 @@ class SlackDestination:
         await self._poster.post(build_message(Entry(notification, message_of(notification, self._context))))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
-        """Post several notifications as one message. Raises ``DeliveryFailed``."""
+        """Post several notifications in as few messages as Slack allows. Raises ``DeliveryFailed``."""
         entries = digest_entries(notifications, self._context)
         for start in range(0, len(entries), MAX_DIGEST_ENTRIES):
-            await self._poster.post(build_digest(entries[start : start + MAX_DIGEST_ENTRIES]))
+            try:
+                await self._poster.post(build_digest(entries[start : start + MAX_DIGEST_ENTRIES]))
+            except DeliveryFailed as failure:
+                failure.accepted = frozenset(entry.notification.key for entry in entries[:start])
+                raise
 
     async def close(self) -> None:
         """Close the HTTP connections."""

@@ -16,8 +16,8 @@ from cfa.messages.message import Fact, Link
 MAX_SECTION_CHARS, MAX_FIELD_CHARS, MAX_BUTTON_CHARS, MAX_URL_CHARS = 3000, 2000, 75, 3000
 ROWS_PER_SECTION = 5
 """A section holds ten fields, and a row takes two."""
-MAX_DIGEST_ENTRIES = 20
-"""With two blocks for each entry, a digest stays below Slack's 50 blocks."""
+MAX_SERVICES, MAX_FACTS, MAX_DIGEST_ENTRIES = 100, 25, 20
+"""These keep a message within Slack's 50 blocks."""
 
 Block = dict[str, Any]
 
@@ -25,12 +25,14 @@ Block = dict[str, Any]
 def build_message(entry: Entry) -> dict[str, Any]:
     """Build the message of one notification: header, lead, services, facts and buttons."""
     message = entry.message
+    omitted = len(message.services) - MAX_SERVICES
+    services = [*message.services[:MAX_SERVICES], *([("…", f"+{omitted}")] if omitted > 0 else [])]
     buttons = [_button(link) for link in (message.link, message.runbook) if link and len(link.url) <= MAX_URL_CHARS]
     blocks = [
         _header(entry),
         *([{"type": "section", "text": _plain(message.lead, MAX_SECTION_CHARS)}] if message.lead else []),
-        *_table(message.services),
-        *_facts(message.facts),
+        *_table(services),
+        *_facts(message.facts[:MAX_FACTS]),
         *([{"type": "actions", "elements": buttons}] if buttons else []),
     ]
     return _payload(message.first_line, blocks)
@@ -52,7 +54,7 @@ def build_digest(entries: Sequence[Entry]) -> dict[str, Any]:
 
 
 def _payload(first_line: str, blocks: list[Block]) -> dict[str, Any]:
-    """Slack shows ``text`` only in push notifications, and reads ``<...>`` in it as a mention or a link."""
+    """Add the ``text`` for push notifications, in which Slack would read ``<...>`` as a mention or a link."""
     text = first_line.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return {"text": text, "mrkdwn": False, "unfurl_links": False, "blocks": blocks}
 

@@ -1,0 +1,108 @@
+"""Drive one Apprise plugin, which is the client of one service (shell). Its calls block."""
+
+import logging
+import sys
+from collections.abc import Callable, Sequence
+from functools import partial
+from http import HTTPStatus
+from typing import Any, NamedTuple
+from urllib.parse import quote
+
+from cfa.delivery.destinations.apprise_failure import failure_from_log, logged_status
+from cfa.delivery.destinations.chat_text import DIALECTS, Dialect, Post, build_posts
+from cfa.delivery.destinations.http import RESPONSE_SECONDS
+from cfa.delivery.destinations.layout import Entry
+from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_requests
+from cfa.messages.message import MAX_FIRST_LINE_CHARS
+
+ALERT_APIS = {"opsgenie": "OPSGENIE_API_LOOKUP", "jira": "JIRA_API_LOOKUP"}
+"""The plugins that speak Opsgenie's Alert API, each with the name of its module's table of URLs by region."""
+MAX_RESPONDERS = 50
+
+
+class Step(NamedTuple):
+    """A call that raises ``DeliveryFailed``, and the keys of the notifications that are delivered once it returns."""
+
+    run: Callable[[], None]
+    completes: tuple[str, ...]
+
+
+class Plugin:
+    """An Apprise plugin for one delivery attempt. ``url`` is the secret that it was made from."""
+
+    def __init__(self, library: Any, plugin: Any, url: str, dedup_prefix: str) -> None:
+        self._library, self._plugin, self._url, self._dedup_prefix = library, plugin, url, dedup_prefix
+        schemes = plugin.secure_protocol or plugin.protocol
+        self._scheme = schemes if isinstance(schemes, str) else schemes[0]
+        self._has_own_click = bool(getattr(plugin, "click", None))
+        self._priority = getattr(plugin, "priority", 0)
+        if "rto=" not in url:  # Apprise waits only 4 s, and a retry after that may repeat the message
+            plugin.socket_read_timeout = RESPONSE_SECONDS
+
+    def steps(self, entries: Sequence[Entry]) -> list[Step]:
+        """Return the calls that deliver the notifications. Alerts are never combined: each must be closed by itself."""
+        if self._scheme in ALERT_APIS:
+            return [Step(partial(self._send_alert, entry), (entry.notification.key,)) for entry in entries]
+        dialect = self._dialect()
+        posts = build_posts(entries, dialect)
+        if len(entries) == 1 and self._plugin.overflow_mode == "truncate":
+            return [Step(partial(self._send_post, posts[0], dialect), posts[-1].completes)]
+        return [Step(partial(self._send_post, post, dialect), post.completes) for post in posts]
+
+    def _dialect(self) -> Dialect:
+        plugin = self._plugin
+        has_title = plugin.title_maxlen >= MAX_FIRST_LINE_CHARS and not plugin.overflow_amalgamate_title
+        return DIALECTS.get(self._scheme) or Dialect(
+            max_length=plugin.body_maxlen, has_title=has_title, has_symbols=False
+        )
+
+    def _send_post(self, post: Post, dialect: Dialect) -> None:
+        if self._scheme == "ntfys" and not self._has_own_click:
+            self._plugin.click = post.url
+        client = self._library.Apprise()
+        client.add(self._plugin)
+        body_format = None if dialect.markdown_link else "text"  # without a format, Apprise converts nothing
+        self._call(partial(client.notify, post.body, post.title, notify_type=post.tone, body_format=body_format))
+
+    def _send_alert(self, entry: Entry) -> None:
+        """Create alerts through the plugin, and address them by alias afterwards.
+
+        The plugin's own way to close an alert sends the id of the *request* that created it, which matches no alert.
+        An alert that does not exist needs no closing.
+        """
+        plugin, is_ticket = self._plugin, entry.notification.notify == "ticket"
+        api_url = getattr(sys.modules[type(plugin).__module__], ALERT_APIS[self._scheme])[plugin.region_name]
+        notify_type = getattr(self._library.NotifyType, entry.tone.upper())
+        for request in alert_requests(entry, self._dedup_prefix):
+            if request.action == "create":
+                plugin.action, plugin.alias, plugin.batch_size = "new", request.alias, MAX_RESPONDERS
+                plugin.priority = max(self._priority, TICKET_PRIORITY) if is_ticket else self._priority
+                self._call(partial(plugin.send, request.text, request.message, notify_type))
+            else:
+                url = f"{api_url}/{quote(request.alias, safe='')}/{request.action}"
+                self._call(partial(self._change_alert, url, request.text), harmless_status=HTTPStatus.NOT_FOUND)
+
+    def _change_alert(self, url: str, note: str) -> bool:
+        import requests  # noqa: PLC0415 -- comes with Apprise, an extra
+
+        body = {"source": self._plugin.app_desc} | ({"note": note} if note else {})
+        is_accepted, _ = self._plugin._fetch(requests.post, url, body, {"identifierType": "alias"})
+        return bool(is_accepted)
+
+    def _call(self, send: Callable[[], object], *, harmless_status: int | None = None) -> None:
+        """Make a call to the plugin, and raise ``DeliveryFailed`` with the cause from its log if the result is false."""
+        self._plugin.logger = log = _PluginLog()
+        if not send() and not (harmless_status and logged_status(log.warnings) == harmless_status):
+            raise failure_from_log(str(self._plugin.service_name), log.warnings, log.details, self._url)
+
+
+class _PluginLog(logging.Logger):
+    """A logger outside the logging hierarchy, because plugins log their secret URLs."""
+
+    def __init__(self) -> None:
+        super().__init__("apprise", logging.DEBUG)
+        self.warnings: list[str] = []
+        self.details: list[str] = []
+
+    def handle(self, record: logging.LogRecord) -> None:
+        (self.warnings if record.levelno >= logging.WARNING else self.details).append(record.getMessage())

@@ -1,0 +1,161 @@
+"""Lay out messages for the services behind Apprise, escaped and split to fit each service's limit (pure).
+
+Apprise alone would send a text of any length, and let a service read markup and mentions in it.
+"""
+
+import json
+import re
+from bisect import bisect_right
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from urllib.parse import quote
+
+from cfa.delivery.destinations.layout import SYMBOLS, Entry, Tone, digest_headline
+from cfa.messages.message import Link
+
+_MARKDOWN = re.compile(r"[\\`*_~|\[\]<>#{}]|^[-+]|&(?=#?\w+;)|:(?=//|(?!\d\d:)[\w+-]+:)")
+"""Characters that begin formatting, a list, an entity, a link or an emoji. A time such as 09:00:02 is no emoji."""
+
+
+def utf16_length(text: str) -> int:
+    """Return the length in UTF-16 code units, in which an emoji counts twice."""
+    return len(text.encode("utf-16-le")) // 2
+
+
+def json_length(text: str) -> int:
+    """Return the size of the text inside a JSON request, which is at least its size in UTF-8."""
+    return len(json.dumps(text)) - 2
+
+
+def without_mentions(text: str) -> str:
+    """Put a zero-width space after each ``@``, so that ``@everyone`` looks the same and notifies nobody."""
+    return text.replace("@", "@\u200b")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Dialect:
+    """How a service reads and measures text.
+
+    ``markdown_link`` is the form of a link if the service reads Markdown. Without it, the text is plain and Apprise
+    converts it. With ``has_title``, the first line is sent as a title, which does not count towards ``max_length``.
+    """
+
+    max_length: int
+    length: Callable[[str], int] = utf16_length
+    markdown_link: str = ""
+    newline: str = "\n"
+    has_title: bool = False
+    has_symbols: bool = True
+
+    def escape(self, text: str) -> str:
+        """Return a line in which nothing is markup or a mention."""
+        return without_mentions(_MARKDOWN.sub(r"\\\g<0>", text) if self.markdown_link else text)
+
+    def bold(self, text: str) -> str:
+        """Escape a line, and make it bold if the service can."""
+        return f"**{self.escape(text)}**" if self.markdown_link else self.escape(text)
+
+    def link(self, link: Link) -> str:
+        """Return a line with a link."""
+        if not self.markdown_link:
+            return f"{link.label}: {link.url}"
+        return self.markdown_link.format(label=self.escape(link.label), url=quote(link.url, safe="%/:?#&=+,;"))
+
+    def fits(self, text: str) -> bool:
+        """Return whether the service accepts a text of this length."""
+        return self.length(text) <= self.max_length
+
+
+DIALECTS = {
+    "discord": Dialect(max_length=1900, markdown_link="[{label}](<{url}>)"),  # 2,000, less room for ?ping=
+    "tgram": Dialect(max_length=4096),
+    "ntfys": Dialect(max_length=4096, length=json_length, has_title=True),
+    "workflow": Dialect(max_length=24_000, length=json_length, markdown_link="[{label}]({url})", newline="\n\n"),
+    "mmosts": Dialect(max_length=4000, markdown_link="[{label}]({url})"),
+}
+"""The services whose rules Apprise does not fully describe, by their plugin's secure scheme.
+
+Teams (``workflow``) accepts 28 kB including the card around the text, and needs an empty line to break a line.
+"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Post:
+    """One request to a service. ``completes`` holds the keys of the notifications whose text ends in it."""
+
+    title: str
+    body: str
+    tone: Tone
+    url: str
+    completes: tuple[str, ...]
+
+
+def build_posts(entries: Sequence[Entry], dialect: Dialect) -> list[Post]:
+    """Lay out one message in full, or a digest with the first line, the lead and the link of each."""
+    if len(entries) == 1:
+        return _posts(entries, _message_lines(entries[0], dialect), dialect)
+    groups: list[list[Entry]] = [[]]
+    for entry in entries:
+        if groups[-1] and not dialect.fits(dialect.newline.join(_digest_lines([*groups[-1], entry], dialect))):
+            groups.append([])
+        groups[-1].append(entry)
+    return [post for group in groups for post in _posts(group, _digest_lines(group, dialect), dialect)]
+
+
+def _first_line(entry: Entry, dialect: Dialect) -> str:
+    line = entry.message.first_line
+    return f"{SYMBOLS[entry.tone]} {line}" if dialect.has_symbols else line
+
+
+def _message_lines(entry: Entry, dialect: Dialect) -> Iterator[str]:
+    message = entry.message
+    if not dialect.has_title:
+        yield from _cut(_first_line(entry, dialect), dialect.bold, dialect)
+    rows = (f"{row.service}: {row.text}" for row in message.services)
+    facts = (f'{label}: "{text}"' if is_quote else f"{label}: {text}" for label, text, is_quote in message.facts)
+    for line in (message.lead, *rows, *facts):
+        yield from _cut(line, dialect.escape, dialect)
+    for link in message.links:
+        yield from _cut(dialect.link(link), str, dialect)
+
+
+def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
+    for number, entry in enumerate(entries):
+        if number and dialect.newline == "\n":
+            yield ""
+        yield from _cut(_first_line(entry, dialect), dialect.bold, dialect)
+        yield from _cut(entry.message.lead, dialect.escape, dialect)
+        yield from _cut(dialect.link(entry.message.link), str, dialect)
+
+
+def _cut(line: str, render: Callable[[str], str], dialect: Dialect) -> Iterator[str]:
+    """Render a line in as many pieces as the limit needs. Cutting before rendering keeps every escape whole."""
+    while not dialect.fits(render(line)):
+        sizes = range(1, len(line))
+        size = max(1, bisect_right(sizes, dialect.max_length, key=lambda end: dialect.length(render(line[:end]))))
+        size = line.rfind(" ", size // 2, size) + 1 or size
+        yield render(line[:size])
+        line = line[size:]
+    if line:
+        yield render(line)
+
+
+def _posts(entries: Sequence[Entry], lines: Iterator[str], dialect: Dialect) -> list[Post]:
+    """Pack the lines about some notifications into as few posts as possible."""
+    bodies = [next(lines)]
+    for line in lines:
+        if dialect.fits(joined := f"{bodies[-1]}{dialect.newline}{line}"):
+            bodies[-1] = joined
+        else:
+            bodies.append(line)
+    headline = digest_headline(entries)
+    return [
+        Post(
+            title=without_mentions(_first_line(headline, dialect)) if dialect.has_title else "",
+            body=body,
+            tone=headline.tone,
+            url=headline.message.link.url,
+            completes=tuple(entry.notification.key for entry in entries) if number == len(bodies) else (),
+        )
+        for number, body in enumerate(bodies, 1)
+    ]
