@@ -26,7 +26,7 @@ class MissingBotocore(ValueError):
 
     def __init__(self) -> None:
         super().__init__(
-            "canary.endpoints: to find the key as AWS SDKs do, install fivenines[aws]; or set access_key_id and secret_access_key_file"
+            "canary.endpoints: to find the key as AWS SDKs do, install botocore; or set access_key_id and secret_access_key_file"
         )
 
 

@@ -34,7 +34,7 @@ def without_mentions(text: str) -> str:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Dialect:
-    """How a service reads and measures text.
+    """The markup and the length limit of a service.
 
     ``markdown_link`` is the form of a link if the service reads Markdown. Without it, the text is plain and Apprise
     converts it. With ``has_title``, the first line is sent as a title, which does not count towards ``max_length``.
