@@ -239,7 +239,9 @@ def _build_registry(*collectors: Any) -> CollectorRegistry:
 
 def _build_application(config: CfaConfig, engine: Engine, api: Api, mitigator: Mitigator) -> web.Application:
     app = api.application()
-    history = HistoryApi(engine, api.services, _collector_tls(config, config.ledger_urls))
+    ledger_tls = _collector_tls(config, config.ledger_urls)
+    history = HistoryApi(engine, api.services, ledger_tls)
+    api.add_status_page(app, ledger_tls)
     app.router.add_get("/v1/mitigations", mitigator.get)
     app.router.add_get("/v1/history", history.get)
     return app

@@ -1,4 +1,4 @@
-"""HTTP endpoints for operators: acknowledge, annotate or resolve incidents, and manage mutes (shell).
+"""HTTP endpoints for operators: acknowledge, annotate, publish or resolve incidents, and manage mutes (shell).
 
 A mute is a silence or a maintenance window. Each request becomes an action that the engine's loop applies and stores
 before the response is sent. See ``docs/reference/api.md``.
@@ -17,10 +17,11 @@ from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.incident import Severity
-from cfa.incidents.recurrence import Repeat, canonical_time_zone
+from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute, MuteKind
 from cfa.messages.view import incident_view
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.model.time_zones import canonical_time_zone
 
 MAX_ACTIONS_PER_MINUTE = 120
 STATUS_BY_REASON = {
@@ -36,7 +37,7 @@ STATUS_BY_REASON = {
 
 
 class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The request body for acknowledging, annotating or manually resolving an incident."""
+    """The request body of an action on an incident."""
 
     by: str
     text: str = ""
@@ -57,6 +58,7 @@ class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     id: str | None = None
     repeat: Repeat | None = None
     time_zone: str | None = None
+    public_message: str = ""
 
 
 class OperatorApi:
@@ -69,7 +71,7 @@ class OperatorApi:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the operator routes to ``router``."""
-        for kind in ("acknowledge", "note", "resolve"):
+        for kind in ("acknowledge", "note", "publish", "retract", "resolve"):
             router.add_post(f"/v1/incidents/{{id}}/{kind}", self._act_on_incident)
         for kind in ("silences", "maintenance"):
             router.add_get(f"/v1/{kind}", self._list_mutes)
@@ -91,7 +93,7 @@ class OperatorApi:
         self._recent_actions.append(now)
 
     async def _act_on_incident(self, request: web.Request) -> web.Response:
-        """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note`` and ``…/resolve``."""
+        """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note``, ``…/publish``, ``…/retract`` and ``…/resolve``."""
         body = await _parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
         await self._submit(OperatorAction(kind=kind, by=body.by, subject=request.match_info["id"], text=body.text))
@@ -126,7 +128,9 @@ class OperatorApi:
                 422, "bad_value", "say what is muted: scope; everything in the region is scope region=NAME"
             )
         try:
-            zone = canonical_time_zone(body.time_zone or "UTC") if body.repeat else None
+            zone = (
+                canonical_time_zone(body.time_zone or self._engine.config.inventory.time_zone) if body.repeat else None
+            )
         except ValueError as error:
             raise RequestRejected(422, "bad_value", str(error)) from error
         return Mute(
@@ -142,6 +146,7 @@ class OperatorApi:
             exclusion=body.exclusion,
             repeat=body.repeat,
             time_zone=zone,
+            public_message=body.public_message.strip(),
         )
 
     async def _expire_mute(self, request: web.Request) -> web.Response:

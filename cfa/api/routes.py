@@ -5,6 +5,7 @@ Also holds the middleware for access control and load shedding. The API is descr
 
 import dataclasses
 import logging
+import ssl
 import time
 from collections import Counter
 from collections.abc import Callable
@@ -15,11 +16,13 @@ from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
+from cfa.api.daily_counts import DailyCounts
 from cfa.api.gate import GateApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.operators import OperatorApi
 from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.services.metrics import service_metrics
+from cfa.api.status_page import StatusPageApi
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
@@ -84,6 +87,12 @@ class Api:
         app.router.add_get("/ready", self.ready)
         app.router.add_get("/metrics", self.metrics)
         return app
+
+    def add_status_page(self, app: web.Application, ledger_tls: ssl.SSLContext | None) -> None:
+        """Add the status page's route, which also reads from the collectors."""
+        counts = DailyCounts(self._engine.config, self.services.catalogue.store, ledger_tls)
+        app.router.add_get("/v1/status-page", StatusPageApi(self._engine, self._store, self.services, counts).get)
+        app.on_cleanup.append(lambda _: counts.close())
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:

@@ -32,6 +32,7 @@ from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
 from cfa.incidents.actions import (
+    ANNOTATIONS,
     ActionRejection,
     OperatorAction,
     RecordedAction,
@@ -294,7 +295,7 @@ class Engine:
             return ActionRejection(
                 "catching_up", f"{incident.id} is not known yet by who judges it; try again in a moment"
             )
-        return validate_incident_action(action, incident) if action.kind == "note" else unknown
+        return validate_incident_action(action, incident) if action.kind in ANNOTATIONS else unknown
 
     async def _tick(self) -> None:
         """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""

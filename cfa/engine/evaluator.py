@@ -175,7 +175,9 @@ class Evaluator(EvaluatorState):
             *self.rule_incidents.closed,
             *(incident for detector in self.counter_detectors for incident in detector.incidents.all_incidents),
         ]
-        return sorted(map(self.triage.view, incidents), key=lambda i: (i.opened_at, i.id), reverse=True)
+        # Once triage has dropped a closed incident, only the database has its notes and can take new ones.
+        current = [each for each in incidents if each.state == "open" or each.id in self.triage.incidents]
+        return sorted(map(self.triage.view, current), key=lambda i: (i.opened_at, i.id), reverse=True)
 
     def status(self, at: float, limit: int | None = None) -> dict[str, object]:
         """Return the body of ``GET /v1/status`` (``docs/reference/api.md``), with up to ``limit`` scopes per kind."""

@@ -1,4 +1,4 @@
-"""Define and validate operator actions: acknowledge, note, resolve, mute and end a mute (pure).
+"""Define and validate operator actions on incidents, and on mutes (pure).
 
 A *mute* is a silence or a maintenance window. After a crash, the alarm engine replays the collector's *feed* (its
 ordered stream of results), and must apply each action at the same point to produce the same events. Each action is
@@ -13,7 +13,7 @@ from cfa.incidents.incident import EventName, Incident, IncidentEvent, Notify
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
 
-ActionKind = Literal["acknowledge", "note", "resolve", "mute", "expire"]
+ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire"]
 RejectionReason = Literal[
     "unknown_incident", "unknown_silence", "closed", "not_open", "exists", "too_many", "bad_value", "catching_up"
 ]
@@ -24,7 +24,13 @@ MAX_MUTES = 1_000
 """The limit on active and future mutes; further ones are rejected rather than old ones dropped."""
 RESOLVED = "resolved_by_hand"
 MAX_NOTES = 200
-"""The limit on notes per incident."""
+"""The limit on notes and public updates per incident."""
+ANNOTATIONS: Mapping[ActionKind, tuple[EventName, str]] = {
+    "note": ("noted", "note"),
+    "publish": ("published", "published"),
+    "retract": ("retracted", "retracted"),
+}
+"""The event and reason of each action that only adds to the timeline, and so works on a closed incident too."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,7 +65,7 @@ class ActionRejection:
 def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None:
     """Return a rejection if the action is invalid in itself, regardless of any incident; otherwise None."""
     if not action.by.strip():
-        return ActionRejection("bad_value", "say who does it: by")
+        return ActionRejection("bad_value", "by is required: the name of the operator")
     if len(action.by) > MAX_AUTHOR_CHARACTERS or len(action.text) > MAX_TEXT_CHARACTERS:
         return ActionRejection(
             "bad_value", f"by has at most {MAX_AUTHOR_CHARACTERS} characters, a text {MAX_TEXT_CHARACTERS}"
@@ -69,10 +75,12 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         names += [action.mute.author, *action.mute.scope.values()]
     if not all(name.replace("\n", " ").isprintable() for name in names):
         return ActionRejection("bad_value", "a name has no tabs or other control characters")
-    if action.kind == "note" and not action.text.strip():
-        return ActionRejection("bad_value", "a note has a text")
+    if action.kind in ("note", "publish") and not action.text.strip():
+        return ActionRejection("bad_value", "the text must not be empty")
     if action.mute is None:
         return None
+    if len(action.mute.public_message) > MAX_TEXT_CHARACTERS:
+        return ActionRejection("bad_value", f"public_message has at most {MAX_TEXT_CHARACTERS} characters")
     problem = validate_mute(action.mute, at)
     return None if problem is None else ActionRejection("bad_value", problem)
 
@@ -101,7 +109,12 @@ def validate_incident_action(action: OperatorAction, incident: Incident | None) 
     """Return a rejection if the incident cannot be acknowledged, annotated or resolved at present, or None."""
     if incident is None:
         return ActionRejection("unknown_incident", f"no incident {action.subject} is known; see: fivenines incidents")
-    if action.kind == "note":
+    if action.kind == "publish" and incident.category in ("monitoring", "fire_drill"):
+        return ActionRejection("bad_value", f"{incident.id} is about no service, so the status page cannot show it")
+    if action.kind == "retract":
+        is_published = bool(incident.public_updates)
+        return None if is_published else ActionRejection("bad_value", f"{incident.id} has no public update")
+    if action.kind in ANNOTATIONS:
         notes = sum(entry.note is not None for entry in incident.timeline)
         return ActionRejection("too_many", f"{incident.id} has {notes} notes already") if notes >= MAX_NOTES else None
     if incident.state == "closed":
@@ -116,7 +129,7 @@ def apply_to_stored_incident(incident: Incident, recorded: RecordedAction) -> In
     """
     action = recorded.action
     at = max([recorded.at, *(entry.at for entry in incident.timeline)])
-    names: dict[str, tuple[EventName, str]] = {"note": ("noted", "note"), "resolve": ("closed", RESOLVED)}
+    names: dict[ActionKind, tuple[EventName, str]] = {**ANNOTATIONS, "resolve": ("closed", RESOLVED)}
     event, reason = names.get(action.kind, ("acknowledged", "acknowledged"))
     notify: Notify | None = "resolve" if event == "closed" else None
     return append_event(incident, event, at, reason, notify, by=action.by, note=action.text or None)

@@ -14,8 +14,9 @@ import msgspec
 Severity = Literal["watch", "ticket", "page"]
 Side = Literal["client", "server", "both"]
 EventName = Literal[
-    "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted"
-]
+    "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted",
+    "published", "retracted",
+]  # fmt: skip
 Notify = Literal["trigger", "update", "resolve"]
 Category = Literal["availability", "latency", "durability", "monitoring", "fire_drill"]
 Finding = Literal[
@@ -155,7 +156,10 @@ class Episode:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TimelineEntry:
-    """One change to an incident; ``by`` and ``note`` are set if a person made it."""
+    """One change to an incident; ``by`` and ``note`` are set if a person made it.
+
+    Only the note of a ``published`` entry is meant for customers.
+    """
 
     at: float
     event: EventName
@@ -271,6 +275,17 @@ class Incident:
         if own is None or own.since is None or len(self.affected) == 1:
             return [*earlier, (self.first_failure_at, self.ended_at)]
         return [*earlier, (own.since, own.until or self.ended_at)]
+
+    @property
+    def public_updates(self) -> list[TimelineEntry]:
+        """The operators' updates for the status page, oldest first. Each retraction removes the newest one."""
+        updates: list[TimelineEntry] = []
+        for entry in self.timeline:
+            if entry.event == "published":
+                updates.append(entry)
+            elif entry.event == "retracted":
+                del updates[-1:]
+        return updates
 
     @property
     def is_about_services(self) -> bool:

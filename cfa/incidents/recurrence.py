@@ -5,11 +5,10 @@ change, and a time that occurs twice means its first occurrence. Every window la
 """
 
 from datetime import datetime, timedelta
-from difflib import get_close_matches
-from functools import cache, lru_cache
+from functools import lru_cache
 from itertools import count
 from typing import Literal
-from zoneinfo import ZoneInfo, available_timezones
+from zoneinfo import ZoneInfo
 
 Repeat = Literal["daily", "weekdays", "weekly"]
 DAYS_APART: dict[Repeat, int] = {"daily": 1, "weekdays": 1, "weekly": 7}
@@ -27,17 +26,3 @@ def _start_on_day(first: float, repeat: Repeat, zone: str, days: int) -> float |
     if days % DAYS_APART[repeat] or (repeat == "weekdays" and local.isoweekday() > 5):
         return None
     return local.timestamp() if days else first
-
-
-def canonical_time_zone(name: str) -> str:
-    """Return a time zone's canonical spelling; raise ``ValueError`` with the closest name if it is unknown."""
-    known, typed = _zones(), name.strip().replace(" ", "_").casefold()
-    if typed not in known:
-        (near,) = get_close_matches(typed, known, n=1) or ["europe/berlin"]
-        raise ValueError(f"there is no time zone {name!r}; write it like {known[near]}")
-    return known[typed]
-
-
-@cache
-def _zones() -> dict[str, str]:
-    return {name.casefold(): name for name in available_timezones() - {"localtime"}}

@@ -48,7 +48,7 @@ MAINTAINED_KEYS: tuple[str, ...] = ("service", *REDUNDANT_KEYS)
 MAX_DURATION_SECONDS = 30 * 86_400.0
 MAX_AHEAD_SECONDS = 90 * 86_400.0
 KEPT_AFTER_SECONDS = 86_400.0
-"""The time for which an ended mute is still listed; the action journal keeps it permanently."""
+"""The time for which an ended mute is still listed; the action journal keeps it longer."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,7 +59,8 @@ class Mute:
     the mute to incidents that affect only these operations (``read``, ``write``). ``severity`` is the highest severity
     muted. A maintenance window can also leave its period out of the availability numbers; ``exclusion`` is the number
     of that record in the collector. With ``repeat``, the start and end describe the first window, which recurs at the
-    same local time in ``time_zone`` until the mute is ended.
+    same local time in ``time_zone`` until the mute is ended. ``comment`` is private, and the status page shows a
+    window's ``public_message``.
     """
 
     id: str
@@ -76,6 +77,7 @@ class Mute:
     expired_by: str | None = None
     repeat: Repeat | None = None
     time_zone: str | None = None
+    public_message: str = ""
 
     @property
     def over_at(self) -> float:
@@ -143,6 +145,8 @@ def validate_mute(mute: Mute, at: float) -> str | None:
         return "a partition is named together with its table: table=orders, partition=3"
     if mute.kind == "maintenance" and not set(mute.scope) & set(MAINTAINED_KEYS):
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
+    if mute.kind == "silence" and mute.public_message:
+        return "a silence is not announced on the status page; use a maintenance window for a public_message"
     if unknown := sorted(set(mute.operations) - {"read", "write"}):
         return f"{', '.join(unknown)}: operations are read and write"
     return _validate_repeat(mute, at) or _validate_span(mute, at)

@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
-from cfa.incidents.actions import OperatorAction
+from cfa.incidents.actions import ANNOTATIONS, OperatorAction
 from cfa.incidents.incident import AffectedService, EventName, Incident, IncidentEvent, Notify, Severity, TimelineEntry
 from cfa.incidents.notification import REMINDER
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
@@ -107,7 +107,7 @@ class Triage:
         inventory: Inventory | None = None,
     ) -> None:
         self._is_failing, self._inventory = is_failing, inventory or Inventory()
-        self._expand_scope, self._explaining_incidents = expand_scope, explaining_incidents
+        self.expand_scope, self._explaining_incidents = expand_scope, explaining_incidents
         self.applied = 0
         """The sequence number of the last action applied."""
         self.mutes: dict[str, Mute] = {}
@@ -261,7 +261,7 @@ class Triage:
         self, scope: Mapping[str, str], severity: Severity, operations: tuple[str, ...], at: float
     ) -> list[str]:
         mutes = self.active_mutes(at)
-        full_scope = self._expand_scope(scope) if mutes else {}
+        full_scope = self.expand_scope(scope) if mutes else {}
         return [mute.id for mute in mutes if mute.applies_to(severity, operations, full_scope)]
 
     def is_redundancy_reduced(self, scope: Mapping[str, str], at: float) -> bool:
@@ -269,7 +269,7 @@ class Triage:
         windows = [m for m in self.mutes.values() if m.reduces_redundancy and m.is_active(at)]
         if not windows:
             return False
-        full_scope = self._expand_scope(scope)
+        full_scope = self.expand_scope(scope)
         return not any(window.covers(full_scope) for window in windows)
 
     def _prune(self, at: float) -> None:
@@ -299,9 +299,10 @@ class Triage:
 
     def _apply_to_incident(self, triaged: TriagedIncident, action: OperatorAction, at: float) -> list[IncidentEvent]:
         note = action.text or None
-        if action.kind == "note":
-            triaged.add_entry("noted", at, "note", action.by, note)
-            return [self._build_event(triaged, "noted", at, "note")]
+        if action.kind in ANNOTATIONS:
+            event, reason = ANNOTATIONS[action.kind]
+            triaged.add_entry(event, at, reason, action.by, note)
+            return [self._build_event(triaged, event, at, reason)]
         if action.kind != "acknowledge" or triaged.incident.state != "open":
             return []
         triaged.acknowledged_at, triaged.acknowledged_by = at, action.by

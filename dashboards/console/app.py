@@ -19,7 +19,7 @@ from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import OperatorPages
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
-from dashboards.console.status_page import StatusPage
+from dashboards.status.routes import StatusPage
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.listener import ListenerOptions, listening
 from fivenines_core.io.responses import RequestRejected
@@ -70,9 +70,8 @@ class Console:
         renderer, histories = Renderer(self._config), HistoryCache(self._engine)
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
-        StatusPage(self._config, self._engine, histories, renderer).add_routes(app.router)
+        StatusPage(self._config, self._engine.get).add_routes(app.router)
         ActionRoutes(self._engine, renderer.clear_cache).add_routes(app.router)
-        app.router.add_get("/status/static/{name}", self._static)
         app.router.add_get("/api/health", self._health)
         for path in PROXIED_QUERY_PARAMETERS:
             app.router.add_get(path, self._proxy)

@@ -126,7 +126,7 @@ class AlarmEngineClient:
         return self._get(f"/v1/tables/{urllib.parse.quote(name, safe='')}")
 
     def update_incident(self, name: str, kind: str, by: str, text: str) -> dict[str, Any]:
-        """Acknowledge, annotate or resolve an incident, depending on ``kind``, and return the updated incident."""
+        """Apply the action ``kind``, such as ``note`` or ``publish``, to an incident, and return the updated incident."""
         path = f"/v1/incidents/{urllib.parse.quote(name, safe='')}/{kind}"
         return self._request("POST", path, {"by": by, "text": text})
 

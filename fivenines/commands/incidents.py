@@ -1,4 +1,4 @@
-"""The command ``fivenines incidents``: list, show, acknowledge, annotate and resolve incidents (shell)."""
+"""The command ``fivenines incidents``: list, show, acknowledge, annotate, publish and resolve incidents (shell)."""
 
 import json
 from typing import Annotated, Any, Literal, NoReturn
@@ -18,17 +18,26 @@ from fivenines.commands.options_operators import (
 )
 from fivenines.commands.views import incident_table, incident_text
 
-API_ACTIONS = {"ack": "acknowledge", "note": "note", "resolve": "resolve"}
-USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · resolve ID"
+API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
+USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID"
+CONFIRMATIONS = {
+    "note": "note added to",
+    "publish": "public update added to",
+    "retract": "newest public update removed from",
+    "acknowledge": "acknowledged:",
+    "resolve": "resolved until it fails again:",
+}
+ActionArgument = Annotated[
+    list[str] | None,
+    typer.Argument(metavar=f"[{USAGE_FORMS.replace('·', '|')}]", help="The action. Default: list."),
+]
+CommentOption = Annotated[
+    str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")
+]
 
 
 def incidents(
-    what: Annotated[
-        list[str] | None,
-        typer.Argument(
-            metavar="[list | show ID | ack ID | note ID TEXT | resolve ID]", help="The action. Default: list."
-        ),
-    ] = None,
+    what: ActionArgument = None,
     state: Annotated[
         Literal["open", "closed", "all"], typer.Option("--state", help="Only incidents in this state.")
     ] = "all",
@@ -39,20 +48,22 @@ def incidents(
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
     blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
-    comment: Annotated[
-        str, typer.Option("--comment", help="A comment for ack or resolve, saved in the incident's timeline.")
-    ] = "",
+    comment: CommentOption = "",
     by: ByOption = None,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List, show, acknowledge, annotate or resolve incidents.
+    """List, show, acknowledge, annotate or resolve incidents, or post a public update.
 
     The list is sorted newest first. With list and show, the exit status is 1 if an incident shown is open.
 
+    A note is private. The text of publish appears on the status page; retract removes the newest such update.
+
     Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
+
+    Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
     """
     client = operator_client(config, cfa)
     filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
@@ -63,9 +74,9 @@ def incidents(
                 _print_list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
                 _print_incident(client.incident(name), as_json)
-            case ["note", name, *text] if text:
-                _update(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
-            case ["ack" | "resolve" as verb, name]:
+            case ["note" | "publish" as verb, name, *text] if text:
+                _update(client, name, verb, by=by, text=" ".join(text), as_json=as_json)
+            case ["ack" | "retract" | "resolve" as verb, name]:
                 _update(client, name, API_ACTIONS[verb], by=by, text=comment, as_json=as_json)
             case _:
                 fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
@@ -94,13 +105,8 @@ def _print_incident(incident: dict[str, Any], as_json: bool) -> NoReturn:
 
 
 def _update(client: AlarmEngineClient, name: str, action: str, *, by: str | None, text: str, as_json: bool) -> None:
-    message = {
-        "note": "note added to",
-        "acknowledge": "acknowledged:",
-        "resolve": "resolved until something fails anew:",
-    }
     updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text))
-    _print_confirmation(updated, message[action], as_json)
+    _print_confirmation(updated, CONFIRMATIONS[action], as_json)
 
 
 def _print_confirmation(incident: dict[str, Any], message: str, as_json: bool) -> None:

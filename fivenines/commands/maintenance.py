@@ -53,6 +53,7 @@ def add(
     time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
     exclude: Annotated[bool, typer.Option("--exclude", help="Also exclude the time from the SLA (see 'fivenines ledger exclude').")] = False,
     comment: CommentOption = "",
+    public_message: Annotated[str, typer.Option("--public-message", help="Text for the announcement on the status page. The comment stays private.")] = "",
     anyway: AnywayOption = False,
     by: ByOption = None,
     config: ConfigOption = None, _region: RegionOption = None,
@@ -61,7 +62,7 @@ def add(
 ) -> None:  # fmt: skip
     """Schedule a maintenance window. Failures that it covers do not page; failures elsewhere page sooner.
 
-    Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works"
+    Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works" --public-message "Orders may be slow."
 
     Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
@@ -77,6 +78,7 @@ def add(
         "scope": target,
         "comment": escape_invalid_utf8(comment),
     } | parse_time_span(lasts, start, end, zone)
+    request |= {"public_message": escape_invalid_utf8(public_message)} if public_message else {}
     request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
     try:
         if not anyway:

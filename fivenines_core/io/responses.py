@@ -1,11 +1,18 @@
 """JSON request parsing, responses and error responses for every HTTP API (shell)."""
 
+import re
 from typing import TypeVar
 
 import msgspec
 from aiohttp import web
 
 T = TypeVar("T")
+_GZIP_ALLOWED = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
+
+
+def accepts_gzip(request: web.Request) -> bool:
+    """Return whether a request's ``Accept-Encoding`` allows gzip. ``gzip;q=0`` forbids it (RFC 9110 §12.5.3)."""
+    return bool(_GZIP_ALLOWED.search(request.headers.get("Accept-Encoding", "")))
 
 
 def json_response(value: object, status: int = 200) -> web.Response:

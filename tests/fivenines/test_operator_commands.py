@@ -163,6 +163,9 @@ def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) ->
         (["incidents", "ack", "i-none"], "fivenines incidents"),
         (["incidents", "show", "i-none"], "no incident i-none"),
         (["incidents", "note", "i-none"], "note ID TEXT"),
+        (["incidents", "publish", "i-none"], "publish ID TEXT"),
+        (["incidents", "publish", "i-none", "We", "are", "on", "it"], "no incident i-none"),
+        (["incidents", "retract", "i-none"], "no incident i-none"),
     ],
 )
 def test_errors_say_what_to_do(config: Path, words: list[str], remedy: str) -> None:

@@ -254,7 +254,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
             self._db.execute("BEGIN IMMEDIATE")
             self._db.execute("DELETE FROM incidents WHERE closed_at < ?", cutoff)
             self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
-            self._db.execute("DELETE FROM actions WHERE at < ?", cutoff)
+            self._delete_actions_before(*cutoff)
             self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
 

@@ -1,0 +1,89 @@
+"""Read each published service's good and bad attempts by local day from the collectors' ledgers (shell).
+
+The ledgers can be slow, so they are read in the background and never delay the current state for long.
+"""
+
+import asyncio
+import logging
+import ssl
+import time
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+import msgspec
+
+from cfa.api.public.days import Calendar, CountsByDay
+from cfa.config import CfaConfig
+from cfa.feeds.collector_client import CollectorClient
+from cfa.feeds.port import FeedUnavailable
+from fivenines_core.wire.service_points import STORE, Point
+
+logger = logging.getLogger("cfa.api")
+
+REFRESH_SECONDS = 10.0
+WAIT_SECONDS = 1.0
+LEDGER_TIMEOUT_SECONDS = 30.0
+_DECODE = msgspec.json.Decoder(list[Point]).decode
+
+
+class DailyCounts:
+    """A cache of daily counts. ``store_name`` is the name of the service for tables that belong to no other."""
+
+    def __init__(self, config: CfaConfig, store_name: str, tls: ssl.SSLContext | None) -> None:
+        self._config, self._store_name, self._tls = config, store_name, tls
+        self._counts: dict[str, CountsByDay] = {}
+        self._requested_at: dict[str, float] = {}
+        self._refresh: asyncio.Task[None] | None = None
+
+    async def get(self, names: Collection[str], calendar: Calendar) -> Mapping[str, CountsByDay]:
+        """Return the latest counts by service, waiting briefly for a refresh that is due."""
+        now = time.monotonic()
+        due = [name for name in names if now - self._requested_at.get(name, -REFRESH_SECONDS) >= REFRESH_SECONDS]
+        if due and (self._refresh is None or self._refresh.done()):
+            self._requested_at |= dict.fromkeys(due, now)
+            self._refresh = asyncio.create_task(self._load(due, calendar))
+            await asyncio.wait({self._refresh}, timeout=WAIT_SECONDS)
+        return self._counts
+
+    async def close(self) -> None:
+        """Cancel a refresh that is in progress."""
+        if self._refresh is not None:
+            self._refresh.cancel()
+            await asyncio.wait({self._refresh})
+
+    async def _load(self, names: Sequence[str], calendar: Calendar) -> None:
+        """Replace the counts of these services with the sum of all readable ledgers; keep them if there is none."""
+        by_ledger_name = {STORE if name == self._store_name else name: name for name in names}
+        results = await asyncio.gather(*(self._read(url, by_ledger_name, calendar) for url in self._config.ledger_urls))
+        if all(result is None for result in results):
+            return
+        points: dict[str, list[Point]] = {name: [] for name in names}
+        for point in (point for result in results for point in result or ()):
+            points[by_ledger_name[point.service]].append(point)
+        self._counts |= {name: _sum_by_day(own) for name, own in points.items()}
+
+    async def _read(self, url: str, names: Collection[str], calendar: Calendar) -> list[Point] | None:
+        client = CollectorClient(url, self._config.collector_token_file, self._tls)
+        points: list[Point] = []
+        query: dict[str, Any] = {"kind": "tables", "service": list(names)}
+        try:
+            for days in calendar.ranges():
+                query |= {"start": days.start, "end": days.stop, "step": days.step}
+                points += await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, _DECODE)
+        except FeedUnavailable as error:
+            logger.info("cannot read the status page's history: %s", error)
+            return None
+        finally:
+            await client.close()
+        return points
+
+
+def _sum_by_day(points: Sequence[Point]) -> CountsByDay:
+    """Sum one service's points. Only the best source counts: canaries if there are any, otherwise request counters."""
+    source = min((point.source for point in points), default=None)
+    counts: dict[int, tuple[int, int]] = {}
+    for point in points:
+        if point.source == source:
+            good, bad = counts.get(point.start, (0, 0))
+            counts[point.start] = (good + point.counts[0], bad + point.counts[1])
+    return counts

@@ -1,0 +1,69 @@
+"""Divide the status page's history into local calendar days, and give each service's day a state (pure)."""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime, time, timedelta
+from itertools import groupby, pairwise
+from zoneinfo import ZoneInfo
+
+from cfa.api.public.impact import Impact, Span
+from cfa.statistics.objective import availability
+from fivenines_core.wire.public_status import Day, State
+
+DAYS = 90
+CountsByDay = Mapping[int, tuple[int, int]]
+"""Good and bad attempts by the start of the day. A day without attempts is missing."""
+
+
+@dataclass(frozen=True, slots=True)
+class Calendar:
+    """Consecutive days. ``midnights`` holds the start of each, and the end of the last."""
+
+    dates: tuple[date, ...]
+    midnights: tuple[int, ...]
+
+    def ranges(self) -> list[range]:
+        """Return the days' starts in runs of equal length; a day on which the clocks change is a run of its own."""
+        runs = (list(days) for _, days in groupby(pairwise(self.midnights), key=lambda day: day[1] - day[0]))
+        return [range(run[0][0], run[-1][1], run[0][1] - run[0][0]) for run in runs]
+
+    def touched_by(self, spans: Iterable[Span]) -> set[int]:
+        """Return the indexes of the days that overlap one of the spans."""
+        last = len(self.dates)
+        return {
+            index
+            for start, end in spans
+            for index in range(
+                max(0, bisect_right(self.midnights, start) - 1), min(last, bisect_left(self.midnights, end))
+            )
+        }
+
+
+def calendar_until(at: float, time_zone: str) -> Calendar:
+    """Return the :data:`DAYS` days that end with the one containing ``at``."""
+    zone = ZoneInfo(time_zone)
+    today = datetime.fromtimestamp(at, zone).date()
+    dates = [today + timedelta(days=offset) for offset in range(1 - DAYS, 2)]
+    return Calendar(tuple(dates[:-1]), tuple(int(datetime.combine(day, time(), zone).timestamp()) for day in dates))
+
+
+def service_days(
+    calendar: Calendar, counts: CountsByDay, objective: float, impacts: Sequence[Impact], maintenance: Iterable[Span]
+) -> tuple[Day, ...]:
+    """Return a service's days. One that misses the objective without an incident is put down to its maintenance."""
+    disrupted = calendar.touched_by(span for impact in impacts if impact.is_outage for span in impact.unplanned)
+    degraded = calendar.touched_by(span for impact in impacts for span in impact.unplanned)
+    maintained = calendar.touched_by(maintenance)
+
+    def state_of(index: int, ratio: float | None) -> State:
+        if index in degraded:
+            return "disrupted" if index in disrupted else "degraded"
+        if ratio is None:
+            return "no_data"
+        if ratio >= objective:
+            return "operational"
+        return "maintenance" if index in maintained else "degraded"
+
+    ratios = [availability(*counts.get(start, (0, 0))) for start in calendar.midnights[:-1]]
+    return tuple(Day(calendar.dates[index], state_of(index, ratio), ratio) for index, ratio in enumerate(ratios))

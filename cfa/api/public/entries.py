@@ -1,0 +1,78 @@
+"""Reduce incidents and maintenance windows to the entries that the status page lists (pure)."""
+
+import uuid
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from math import inf
+
+from cfa.api.public.impact import Impact
+from cfa.incidents.incident import Incident
+from cfa.incidents.maintenance import Window
+from fivenines_core.wire import public_status as public
+
+_ID_NAMESPACE = uuid.UUID("6f1d5c0e-52b7-4a43-9d3c-59a7f0c1e8b4")
+_PRIVATE_EVENTS = ("acknowledged", "noted", "muted")
+
+
+def _public_id(*parts: object) -> str:
+    """Return a stable UUID. Internal ids cannot be published: they name zones, addresses and other services."""
+    return str(uuid.uuid5(_ID_NAMESPACE, " ".join(map(str, parts))))
+
+
+def moment(at: float) -> datetime:
+    """Convert a timestamp to UTC, in whole seconds."""
+    return datetime.fromtimestamp(int(at), UTC)
+
+
+def incident_entry(incident: Incident, impacts: Sequence[Impact], region: str) -> public.Incident | None:
+    """Return the entry for an incident's ``impacts`` on published services; None if it has no outage and no update."""
+    spans = [(start, end, impact.service) for impact in impacts if impact.is_outage for start, end in impact.unplanned]
+    updates = incident.public_updates
+    if not spans and not updates:
+        return None
+    shown = [impact for impact in impacts if impact.is_outage and impact.unplanned]
+    is_ongoing = any(impact.is_ongoing for impact in shown) if shown else any(impact.is_open for impact in impacts)
+    changes = [entry.at for entry in incident.timeline if entry.event not in _PRIVATE_EVENTS]
+    changes += [at for start, end, _ in spans for at in (start, end) if at < inf]
+    return public.Incident(
+        id=_public_id(region, incident.id),
+        state="ongoing" if is_ongoing else "resolved",
+        services=tuple(impact.service for impact in shown or impacts),
+        started_at=moment(min(spans)[0] if spans else incident.outages()[0][0]),
+        updated_at=moment(max(changes)),
+        outages=tuple(_outage(*span) for span in sorted(spans, key=lambda span: -span[0])),
+        updates=tuple(public.Update(at=moment(entry.at), text=entry.note or "") for entry in reversed(updates)),
+    )
+
+
+def _outage(start: float, end: float, service: str) -> public.Outage:
+    return public.Outage(
+        service=service,
+        started_at=moment(start),
+        ended_at=None if end == inf else moment(end),
+        duration_seconds=None if end == inf else end - start,
+    )
+
+
+def maintenance_entry(window: Window, services: Sequence[str], at: float, region: str) -> public.Maintenance:
+    """Return the entry for a window at the time ``at``."""
+    state: public.MaintenanceState
+    if window.end <= window.start:
+        state, changed_at = "cancelled", window.end
+    elif at >= window.end:
+        state, changed_at = "completed", window.end
+    elif at >= window.start:
+        state, changed_at = "in_progress", window.start
+    else:
+        state, changed_at = "scheduled", window.announced_at
+    return public.Maintenance(
+        id=_public_id(region, window.mute.id, window.number, int(window.start)),
+        state=state,
+        services=tuple(services),
+        starts_at=moment(window.start),
+        ends_at=moment(window.planned_end if state == "cancelled" else window.end),
+        repeat=window.mute.repeat,
+        message=window.mute.public_message,
+        announced_at=moment(window.announced_at),
+        updated_at=moment(max(changed_at, window.announced_at)),
+    )

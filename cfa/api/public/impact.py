@@ -1,0 +1,112 @@
+"""Split a service's part in an incident into planned work and unplanned failure (pure)."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from math import inf
+
+from cfa.incidents.incident import Incident
+from cfa.incidents.maintenance import Window
+
+Span = tuple[float, float]
+"""A start and an end, which is infinite while the span lasts."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Impact:
+    """The effect of one incident on one service.
+
+    ``unplanned`` holds the times in which the service failed outside of maintenance. ``is_outage`` is false if the
+    failure was too small to page. ``is_open`` is true until the service has recovered, in maintenance or not.
+    ``is_planned`` is true if it fails now within maintenance.
+    """
+
+    service: str
+    is_outage: bool
+    is_open: bool
+    is_planned: bool = False
+    unplanned: Sequence[Span] = ()
+
+    @property
+    def is_ongoing(self) -> bool:
+        """True if the service fails now, and no maintenance explains it."""
+        return any(end == inf for _, end in self.unplanned)
+
+
+def affects_customers(incident: Incident) -> bool:
+    """Return whether requests failed or were slow, unlike with an expiring certificate. Blips do not count."""
+    return incident.severity != "watch" and bool(incident.operations or incident.evidence.failures)
+
+
+def impact_of(
+    incident: Incident,
+    service: str,
+    windows: Iterable[Window],
+    expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]],
+    at: float,
+) -> Impact:
+    """Return an incident's effect on a service. ``windows`` are those that have started and may concern the service."""
+    part = next((part for part in incident.affected if part.service == service), None)
+    outages = [(start, inf if end is None else end) for start, end in incident.outages(service)]
+    is_open = outages[-1][1] == inf
+    if not affects_customers(incident) or incident.folded_into:
+        return Impact(service=service, is_outage=False, is_open=is_open)
+    whole_service = expand_scope({"service": service})
+    failing = expand_scope({"service": service, **part.scope} if part else incident.scope)
+    planned = []
+    for window in windows:
+        if window.end <= outages[0][0] or window.start >= outages[-1][1]:
+            continue
+        if window.mute.applies_to(incident.severity, incident.operations, whole_service):
+            planned.append((window, window.end))
+        elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
+            planned.append((window, _contained_until(window, incident)))
+    unplanned = outages
+    for window, end in planned:
+        start, until = _widened(window, end, incident, outages, is_latest=window is planned[-1][0])
+        unplanned = _without(unplanned, (start, inf if until > at else until))
+    is_outage = incident.severity == "page" and (part is None or part.was_due)
+    is_planned = is_open and all(end < inf for _, end in unplanned)
+    return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
+
+
+def _has_muted(window: Window, incident: Incident) -> bool:
+    """Return whether the window covered the incident at some time; the incident's scope may have changed since."""
+    return any(
+        entry.event == "muted" and window.contains(entry.at) and window.mute.id in (entry.note or "").split(", ")
+        for entry in incident.timeline
+    )
+
+
+def _contained_until(window: Window, incident: Incident) -> float:
+    """Return the time at which a failure spread beyond a window for a part of the service, or else the window's end."""
+    escapes = (entry.at for entry in incident.timeline if entry.event in ("paged", "unmuted"))
+    return min(filter(window.contains, escapes), default=window.end)
+
+
+def _widened(window: Window, end: float, incident: Incident, outages: Sequence[Span], *, is_latest: bool) -> Span:
+    """Return the planned part of a failure, including the edges that are no disruption of their own.
+
+    A failure just before the window is a blip if the incident opened only within it. And an outage outlasts the window
+    only if a probe has failed after it, not because the first successful probe came later.
+    """
+    start = window.start
+    openings = [episode.opened_at for episode in incident.earlier] + [incident.opened_at]
+    for opened_at, (failed_at, _) in zip(openings, outages, strict=True):
+        if window.start <= opened_at < end:
+            start = min(start, failed_at)
+    if incident.state == "open":
+        # Triage keeps an incident muted until the first failure after the window.
+        has_outlasted = not (is_latest and end == window.end and window.mute.id in incident.muted_by)
+    else:
+        has_outlasted = incident.recovery is None or incident.recovery.last_failure_at >= end
+    return start, end if has_outlasted else inf
+
+
+def _without(spans: Iterable[Span], planned: Span) -> list[Span]:
+    remaining = []
+    for start, end in spans:
+        if start < planned[0]:
+            remaining.append((start, min(end, planned[0])))
+        if end > planned[1]:
+            remaining.append((max(start, planned[1]), end))
+    return remaining

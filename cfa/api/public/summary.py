@@ -1,0 +1,148 @@
+"""Assemble the status page's summary of the published services at one moment (pure)."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import date, datetime
+from fnmatch import fnmatchcase
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from cfa.api.public.days import CountsByDay, calendar_until, service_days
+from cfa.api.public.entries import incident_entry, maintenance_entry, moment
+from cfa.api.public.impact import Impact, affects_customers, impact_of
+from cfa.api.services.board import ServiceBoard
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.config.policy import BLIND_SECONDS
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import Incident
+from cfa.incidents.maintenance import MaintenanceLog, Window
+from fivenines_core.wire import public_status as public
+from fivenines_core.wire.service_points import MAX_SERVICES
+
+MAX_INCIDENTS = 50
+MAX_PAST_WINDOWS = 20
+AVAILABILITY_DAYS = 30
+_STATES: Mapping[str, public.State] = {
+    "ok": "operational",
+    "maintenance": "maintenance",
+    "unknown": "no_data",
+    "degraded": "degraded",
+    "failing": "disrupted",
+}
+
+
+def may_be_listed(incident: Incident) -> bool:
+    """Return whether the status page needs to know about an incident."""
+    return affects_customers(incident) or any(entry.event == "published" for entry in incident.timeline)
+
+
+class SummaryBuilder:
+    """The public view of the services in ``names``, or of the worst :data:`MAX_SERVICES` if none are named."""
+
+    def __init__(
+        self,
+        evaluator: Evaluator,
+        catalogue: ServiceCatalogue,
+        incidents: Collection[Incident],
+        names: Sequence[str],
+        at: float,
+    ) -> None:
+        self._evaluator, self._catalogue, self._incidents, self._at = evaluator, catalogue, incidents, at
+        self._inventory = evaluator.config.inventory
+        self._region = evaluator.config.region
+        harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
+        board = ServiceBoard(evaluator, catalogue, harmful, at)
+        numbers = board.find(names=set(names))
+        self.rows = {row["name"]: row for row in map(board.row, numbers[:MAX_SERVICES])}
+        """The published services that the alarm engine knows, by name."""
+        self.calendar = calendar_until(at, self._inventory.time_zone)
+        self._names = list(dict.fromkeys(names)) or sorted(
+            self.rows, key=lambda name: self._inventory.title_of(name).casefold()
+        )
+        self._total = len(self._names) if names else len(numbers)
+
+    def build(self, maintenance: MaintenanceLog, counts: Mapping[str, CountsByDay]) -> public.Summary:
+        """Return the summary. ``counts`` holds the days of each service whose history could be read."""
+        announced = self._announced(maintenance.windows(self.calendar.midnights[0], self._at))
+        started: dict[str, list[Window]] = defaultdict(list)
+        for window, names in announced:
+            for name in (names or self.rows) if window.has_started(self._at) else ():
+                started[name].append(window)
+        impacts: dict[str, list[Impact]] = defaultdict(list)
+        entries = []
+        for incident in self._incidents:
+            own = [
+                impact_of(incident, name, started[name], self._evaluator.triage.expand_scope, self._at)
+                for name in self._catalogue.services_of(incident)
+                if name in self.rows
+            ]
+            for impact in own:
+                impacts[impact.service].append(impact)
+            if own and (entry := incident_entry(incident, own, self._region)):
+                entries.append(entry)
+        entries.sort(key=lambda entry: (entry.state == "ongoing", entry.started_at, entry.id), reverse=True)
+        services = tuple(self._service(name, impacts[name], started[name], counts.get(name)) for name in self._names)
+        states = {service.state for service in services}
+        return public.Summary(
+            at=moment(self._at),
+            time_zone=self._inventory.time_zone,
+            state=next((state for state in public.STATES_WORST_FIRST if state in states), "no_data"),
+            services=services,
+            services_total=self._total,
+            incidents=tuple(entries[:MAX_INCIDENTS]),
+            incidents_total=len(entries),
+            maintenance=self._maintenance(announced),
+        )
+
+    def _announced(self, windows: Iterable[Window]) -> list[tuple[Window, list[str]]]:
+        """Pair each public window with its services: none for shared infrastructure, such as a zone."""
+        announced, services = [], [name for name in self._names if name != self._catalogue.store]
+        for window in windows:
+            scope = self._evaluator.triage.expand_scope(window.mute.scope)
+            pattern = scope.get("service")
+            names = [name for name in services if pattern and fnmatchcase(name, pattern)]
+            if (names or not pattern) and fnmatchcase(self._region, scope["region"]):
+                announced.append((window, names))
+        return announced
+
+    def _maintenance(self, announced: Sequence[tuple[Window, list[str]]]) -> tuple[public.Maintenance, ...]:
+        """Return the current and future windows, and then recent ones: only the latest of each repeating series."""
+        current = [(window, names) for window, names in announced if not window.is_over(self._at)]
+        past = {window.number: (window, names) for window, names in announced if window.is_over(self._at)}
+        recent = sorted(past.values(), key=lambda pair: -pair[0].end)[:MAX_PAST_WINDOWS]
+        return tuple(maintenance_entry(window, names, self._at, self._region) for window, names in (*current, *recent))
+
+    def _service(
+        self, name: str, impacts: Sequence[Impact], windows: Sequence[Window], counts: CountsByDay | None
+    ) -> public.Service:
+        if (row := self.rows.get(name)) is None:
+            return public.Service(name=name, title=self._inventory.title_of(name))
+        spans = ((window.start, min(window.end, self._at)) for window in windows)
+        days = service_days(self.calendar, counts or {}, row["objective"], impacts, spans)
+        return public.Service(
+            name=name,
+            title=self._inventory.title_of(name),
+            state=self._state(row, impacts),
+            availability=row["availability"],
+            meets_objective=None if row["availability"] is None else row["availability"] >= row["objective"],
+            watched_since=self._watched_since(row, days),
+            days=days,
+        )
+
+    def _state(self, row: Mapping[str, Any], impacts: Sequence[Impact]) -> public.State:
+        """Return a service's state on the board, unless that rests on old data or on failures that were planned."""
+        state = _STATES[row["state"]]
+        if state not in ("disrupted", "degraded"):
+            return state
+        if row["source"] == "canaries" and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
+            return "no_data"
+        if any(impact.is_ongoing for impact in impacts):
+            return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
+        return "maintenance" if any(impact.is_planned for impact in impacts) else state
+
+    def _watched_since(self, row: Mapping[str, Any], days: Sequence[public.Day]) -> date | None:
+        """Return the first day with data if it is recent. For a service with only counters, the ledger knows it."""
+        if row["watched_since"] is not None:
+            return datetime.fromtimestamp(row["watched_since"], ZoneInfo(self._inventory.time_zone)).date()
+        first = next((day.date for day in days if day.availability is not None), None)
+        return first if first and first >= days[-AVAILABILITY_DAYS].date else None

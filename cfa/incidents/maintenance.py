@@ -1,0 +1,86 @@
+"""Reconstruct past, current and future maintenance windows from the journal of operator actions (pure).
+
+Triage forgets a window a day after its end, but the status page must still know which old failures were planned.
+"""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from math import inf
+
+from cfa.incidents.actions import RecordedAction
+from cfa.incidents.silence import Mute
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Window:
+    """One occurrence of a maintenance ``mute``, which was created by the action with this ``number``.
+
+    ``start`` and ``planned_end`` are its scheduled times. A repeating window is announced when the previous one ends.
+    """
+
+    mute: Mute
+    number: int
+    announced_at: float
+    start: float
+    planned_end: float
+
+    @property
+    def end(self) -> float:
+        """The time at which it ends or was ended by an operator; before its start if it was cancelled."""
+        return min(self.planned_end, self.mute.over_at)
+
+    def has_started(self, at: float) -> bool:
+        """Return whether the window is in progress or completed at ``at``."""
+        return self.start <= at and self.start < self.end
+
+    def is_over(self, at: float) -> bool:
+        """Return whether the window is completed or cancelled at ``at``."""
+        return self.end <= max(at, self.start)
+
+    def contains(self, at: float) -> bool:
+        """Return whether the window is in progress at ``at``."""
+        return self.start <= at < self.end
+
+
+class MaintenanceLog:
+    """All maintenance in the journal. ``applied`` is the number of the last action that it has read."""
+
+    def __init__(self) -> None:
+        self.applied = 0
+        self._created: dict[int, tuple[float, Mute]] = {}
+        self._numbers: dict[str, int] = {}
+        """The latest action that created each mute id. Clients may reuse the id of an ended mute."""
+
+    def extend(self, journal: Iterable[RecordedAction]) -> None:
+        """Read further actions, in order."""
+        for recorded in journal:
+            action, self.applied = recorded.action, recorded.number
+            if action.mute is not None:
+                self._numbers[action.subject] = recorded.number
+                if action.mute.kind == "maintenance":
+                    self._created[recorded.number] = (recorded.at, action.mute)
+            elif action.kind == "expire" and (number := self._numbers.get(action.subject)) in self._created:
+                created_at, mute = self._created[number]
+                self._created[number] = (created_at, replace(mute, expired_at=recorded.at))
+
+    def windows(self, since: float, at: float) -> list[Window]:
+        """Return the windows that end after ``since`` and were announced by ``at``, sorted by start."""
+        windows = [
+            window
+            for number, (created_at, mute) in self._created.items()
+            if mute.over_at > since
+            for window in _occurrences(mute, number, created_at, since, at)
+        ]
+        return sorted(windows, key=lambda window: (window.start, window.number))
+
+
+def _occurrences(mute: Mute, number: int, created_at: float, since: float, at: float) -> Iterator[Window]:
+    announced_at = max(created_at, since)
+    while True:
+        current = mute.window(announced_at + 0.001)  # past the previous end, whatever the rounding
+        yield Window(
+            mute=mute, number=number, announced_at=announced_at, start=current.starts_at, planned_end=current.ends_at
+        )
+        announced_at = current.ends_at if mute.repeat else inf
+        if announced_at > at or announced_at >= mute.over_at:
+            return

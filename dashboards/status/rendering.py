@@ -1,0 +1,51 @@
+"""Render the status page and its badges from their templates (shell)."""
+
+from pathlib import Path
+
+import jinja2
+
+from dashboards.status import wording
+from dashboards.status.source import Snapshot
+from fivenines_core.model.formatting import percent
+from fivenines_core.wire.public_status import Service
+
+PAST_INCIDENTS_SHOWN = 10
+_TEMPLATES = jinja2.Environment(
+    loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
+    autoescape=True,
+    undefined=jinja2.StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+    auto_reload=False,
+)
+_TEMPLATES.globals |= {"wording": wording, "percent": percent}
+
+
+def render_page(snapshot: Snapshot, folder: str) -> bytes:
+    """Render the page. ``folder`` is the relative address of ``/status/``, with which all links start."""
+    summary = snapshot.summary
+    past = [incident for incident in summary.incidents if incident.state == "resolved"]
+    page = _TEMPLATES.get_template("page.html").render(
+        snapshot=snapshot,
+        summary=summary,
+        say=wording.Wording(summary),
+        folder=folder,
+        ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
+        recent=past[:PAST_INCIDENTS_SHOWN],
+        older=past[PAST_INCIDENTS_SHOWN:],
+        windows=[window for window in summary.maintenance if window.state in ("in_progress", "scheduled")],
+    )
+    return wording.printable(page).encode()
+
+
+def render_badge(service: Service, kind: str) -> bytes:
+    """Render a service's ``state`` or ``availability`` badge."""
+    if kind == "state":
+        colour, value = service.state, wording.STATES[service.state].lower()
+    elif service.availability is None:
+        colour, value = "no_data", "no data"
+    else:
+        colour = "operational" if service.meets_objective else "disrupted"
+        value = percent(service.availability) + (f" {wording.period(service)}" if service.watched_since else "")
+    badge = _TEMPLATES.get_template("badge.svg").render(name=service.title, colour=colour, value=value)
+    return wording.printable(badge).encode()

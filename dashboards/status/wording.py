@@ -1,0 +1,129 @@
+"""Word the status page's summary for customers, the same way on the page, in the feed and on badges (pure)."""
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date, datetime
+from zoneinfo import ZoneInfo
+
+from fivenines_core.model.formatting import duration, join_names, local_time, percent
+from fivenines_core.wire.public_status import Day, Incident, Maintenance, Service, Summary
+
+STATES: Mapping[str, str] = {
+    "operational": "Operational",
+    "degraded": "Degraded",
+    "disrupted": "Disrupted",
+    "maintenance": "Maintenance",
+    "no_data": "No data",
+    "ongoing": "Ongoing",
+    "resolved": "Resolved",
+    "scheduled": "Scheduled",
+    "in_progress": "In progress",
+    "completed": "Completed",
+    "cancelled": "Cancelled",
+}
+HEADLINES: Mapping[str, str] = {
+    "operational": "All services are operational",
+    "degraded": "Service is degraded",
+    "disrupted": "There is a disruption",
+    "maintenance": "Maintenance is in progress",
+    "no_data": "The status is not fully known",
+}
+REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
+MAX_NAMES = 4
+MAX_OUTAGE_LINES = 10
+_INVALID_IN_XML = re.compile("[^\t\n\r\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+
+
+def printable(text: str) -> str:
+    """Replace control characters, which XML cannot hold even as references."""
+    return _INVALID_IN_XML.sub("\ufffd", text)
+
+
+def text_width(text: str) -> int:
+    """Estimate a badge text's width in pixels."""
+    return sum(12 if unicodedata.east_asian_width(letter) in "WF" or letter in "MWmw%" else 7 for letter in text)
+
+
+def short_date(day: date) -> str:
+    """Format a date as ``26 Dec``."""
+    return f"{day.day} {day:%b}"
+
+
+def period(service: Service) -> str:
+    """Name the time that a service's availability covers."""
+    return "in the last 30 days" if service.watched_since is None else f"since {short_date(service.watched_since)}"
+
+
+def day_text(day: Day) -> str:
+    """Describe one day's bar."""
+    figure = "" if day.availability is None else f", {percent(day.availability)}"
+    return f"{short_date(day.date)}: {STATES[day.state]}{figure}"
+
+
+def days_text(days: Sequence[Day]) -> str:
+    """Describe a row of bars for screen readers."""
+    counts = Counter(STATES[day.state].lower() for day in days)
+    return f"The last {len(days)} days: " + ", ".join(f"{count} {state}" for state, count in counts.items())
+
+
+class Wording:
+    """The texts that depend on a summary's service titles and time zone. None of them changes as time passes."""
+
+    def __init__(self, summary: Summary) -> None:
+        self._titles = {service.name: service.title for service in summary.services}
+        self._time_zone = summary.time_zone
+
+    def time(self, moment: datetime) -> str:
+        """Format a time as ``Sat 26 Dec 09:30 CET``."""
+        return " ".join(self._parts(moment))
+
+    def span(self, start: datetime, end: datetime) -> str:
+        """Format two times, without repeating the day or the zone: ``Sat 26 Dec 09:30 – 10:30 CET``."""
+        (day, clock, zone), (end_day, end_clock, end_zone) = self._parts(start), self._parts(end)
+        if (day, clock, zone) == (end_day, end_clock, end_zone):
+            return self.time(start)
+        first = f"{day} {clock}" if zone == end_zone else self.time(start)
+        return f"{first} – {f'{end_clock} {end_zone}' if day == end_day else self.time(end)}"
+
+    def _parts(self, moment: datetime) -> tuple[str, str, str]:
+        local = moment.astimezone(ZoneInfo(self._time_zone))
+        zone = local_time(moment.timestamp(), self._time_zone).partition(" ")[2]
+        return f"{local:%a} {short_date(local.date())}", f"{local:%H:%M}", zone
+
+    def names(self, services: Iterable[str]) -> str:
+        """Join the titles of some services, and count the rest."""
+        titles = [self._titles.get(name, name) for name in services]
+        if len(titles) > MAX_NAMES:
+            titles[MAX_NAMES - 1 :] = [f"{len(titles) - MAX_NAMES + 1} more"]
+        return join_names(titles)
+
+    def incident_title(self, incident: Incident) -> str:
+        """Return an incident's title. One without an outage is listed only for its updates."""
+        return f"{'Disruption' if incident.outages else 'Notice'}: {self.names(incident.services)}"
+
+    def outage_lines(self, incident: Incident) -> list[str]:
+        """Return a line for each outage. Services share a line if their times read the same."""
+        by_text: dict[str, list[str]] = {}
+        for outage in incident.outages:
+            text = f"Since {self.time(outage.started_at)}"
+            if outage.ended_at is not None:
+                text = f"{self.span(outage.started_at, outage.ended_at)} ({duration(outage.duration_seconds or 0.0)})"
+            by_text.setdefault(text, []).append(outage.service)
+        lines = [
+            text if set(services) == set(incident.services) else f"{self.names(dict.fromkeys(services))}: {text}"
+            for text, services in by_text.items()
+        ]
+        if len(lines) > MAX_OUTAGE_LINES:
+            lines[MAX_OUTAGE_LINES - 1 :] = [f"And {len(lines) - MAX_OUTAGE_LINES + 1} earlier outages"]
+        return lines
+
+    def maintenance_title(self, window: Maintenance) -> str:
+        """Return a maintenance window's title."""
+        return f"Maintenance: {self.names(window.services)}" if window.services else "Infrastructure maintenance"
+
+    def maintenance_line(self, window: Maintenance) -> str:
+        """Return a maintenance window's times, and how it repeats while it still does."""
+        repeats = REPEATS.get(window.repeat or "") if window.state in ("scheduled", "in_progress") else None
+        return self.span(window.starts_at, window.ends_at) + (f" · {repeats}" if repeats else "")

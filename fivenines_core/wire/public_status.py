@@ -1,0 +1,93 @@
+"""The content of the public status page, as served by ``GET /v1/status-page`` and ``/status/summary.json`` (pure).
+
+Customers can read every field. Nothing else leaves the alarm engine for the status page, so a new field here is a
+decision to publish it. Times are in UTC; dates are in the summary's ``time_zone``.
+"""
+
+from datetime import date, datetime
+from typing import Literal
+
+import msgspec
+
+State = Literal["disrupted", "degraded", "no_data", "maintenance", "operational"]
+STATES_WORST_FIRST: tuple[State, ...] = ("disrupted", "degraded", "no_data", "maintenance", "operational")
+MaintenanceState = Literal["scheduled", "in_progress", "completed", "cancelled"]
+
+
+class Day(msgspec.Struct, frozen=True, gc=False):
+    """One service's calendar day."""
+
+    date: date
+    state: State
+    availability: float | None
+
+
+class Service(msgspec.Struct, frozen=True, kw_only=True):
+    """A published service. ``availability`` covers 30 days, or the time from ``watched_since`` if that is set."""
+
+    name: str
+    title: str
+    state: State = "no_data"
+    availability: float | None = None
+    meets_objective: bool | None = None
+    watched_since: date | None = None
+    days: tuple[Day, ...] = ()
+
+
+class Outage(msgspec.Struct, frozen=True, kw_only=True):
+    """A time in which a service was down, outside of planned maintenance. It has no end or duration while it lasts."""
+
+    service: str
+    started_at: datetime
+    ended_at: datetime | None
+    duration_seconds: float | None
+
+
+class Update(msgspec.Struct, frozen=True, kw_only=True):
+    """A message from an operator."""
+
+    at: datetime
+    text: str
+
+
+class Incident(msgspec.Struct, frozen=True, kw_only=True):
+    """An incident with outages, updates or both; each list is sorted newest first."""
+
+    id: str
+    state: Literal["ongoing", "resolved"]
+    services: tuple[str, ...]
+    started_at: datetime
+    updated_at: datetime
+    outages: tuple[Outage, ...]
+    updates: tuple[Update, ...]
+
+
+class Maintenance(msgspec.Struct, frozen=True, kw_only=True):
+    """One maintenance window. ``services`` is empty for work on shared infrastructure, such as a zone."""
+
+    id: str
+    state: MaintenanceState
+    services: tuple[str, ...]
+    starts_at: datetime
+    ends_at: datetime
+    repeat: str | None
+    message: str
+    announced_at: datetime
+    updated_at: datetime
+
+
+class Summary(msgspec.Struct, frozen=True, kw_only=True):
+    """The whole page at the time ``at``. The console sets ``title``.
+
+    ``state`` is that of the worst service. The totals are larger than their lists if those were cut off.
+    """
+
+    title: str = ""
+    at: datetime
+    time_zone: str = "UTC"
+    state: State = "no_data"
+    services: tuple[Service, ...] = ()
+    services_total: int = 0
+    incidents: tuple[Incident, ...] = ()
+    incidents_total: int = 0
+    maintenance: tuple[Maintenance, ...] = ()
