@@ -15,11 +15,12 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from cfa.delivery.planning import alert_labels, build_notification, title_of
+from cfa.delivery.planning import alert_labels, build_notification
 from cfa.delivery.routes import Routes
 from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification, NotificationKind
+from cfa.messages.titles import title_of
 
 logger = logging.getLogger("cfa.incidents")
 

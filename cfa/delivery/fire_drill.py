@@ -54,9 +54,7 @@ def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[st
 
 def start_drill(scope: dict[str, str], by: str, now: float) -> list[IncidentEvent]:
     """Return the events that open a test page. Its id begins with ``t``, unlike that of any real incident."""
-    summary = (
-        f"TEST, nobody is hurt: a fire drill of the page path, begun by {by}; acknowledge it as you would a real page"
-    )
+    summary = f"TEST, nothing is wrong: a test page, started by {by}; acknowledge it as you would a real page"
     details: IncidentDetails = {**internal_problem_details(scope, now, summary), "category": "fire_drill"}
     return open_incident(Detection(AlarmSignal.PAGE, TEST, now, details), by=by)
 
@@ -114,10 +112,10 @@ def update_late_tickets(
 
 def _open_late_ticket(config: FireDrill, drill: Incident, delivery: DrillDelivery, now: float) -> list[IncidentEvent]:
     seconds = delivery_seconds(drill, delivery)
-    arrival = "has not come" if seconds is None else f"came after {seconds:.0f} s"
+    arrival = "has not arrived" if seconds is None else f"arrived after {seconds:.0f} s"
     error = f" ({delivery.error})" if delivery.error else ""
-    summary = f"the test page {arrival} to {delivery.destination}{error}; {config.objective_seconds:g} s are allowed: a real page would be as late"
-    details = internal_problem_details({"fire_drill": delivery.destination}, drill.opened_at, summary)
+    summary = f"the test page {arrival} at {delivery.destination}{error}; {config.objective_seconds:g} s are allowed: a real page would be as late"
+    details = internal_problem_details({"fire_drill": delivery.destination}, drill.opened_at, summary, delivery.error)
     return open_incident(Detection(AlarmSignal.TICKET, LATE, now, details))
 
 

@@ -15,6 +15,8 @@ import msgspec
 from cfa.delivery.routes import Routes
 from cfa.incidents.incident import Incident, IncidentEvent, with_table_alias
 from cfa.incidents.notification import ALREADY_NAMED, REMINDER, Notification, NotificationKind
+from cfa.messages.titles import NO_INVENTORY, title_of
+from fivenines_core.model.inventory import Inventory
 
 MAX_TRACKED_INCIDENTS = 1000
 """Number of incidents that the planner remembers: far more than can be open at a time."""
@@ -67,11 +69,6 @@ def alert_labels(incident: Incident, region: str) -> dict[str, str]:
     }
 
 
-def title_of(incident: Incident) -> str:
-    """Return what fails and where: the incident's title, or else the first clause of its summary."""
-    return incident.title or incident.summary.partition(";")[0]
-
-
 def build_notification(
     event: IncidentEvent, kind: NotificationKind, n: int, destination: str, *, labels: dict[str, str], title: str
 ) -> Notification:
@@ -99,9 +96,9 @@ class Planner:
     outbox would drop it as a duplicate and a page would be lost. Only the newest ``MAX_TRACKED_INCIDENTS`` are kept.
     """
 
-    def __init__(self, routes: Routes | tuple[str, ...], region: str) -> None:
+    def __init__(self, routes: Routes | tuple[str, ...], region: str, inventory: Inventory = NO_INVENTORY) -> None:
         self._routes = routes if isinstance(routes, Routes) else Routes.everywhere(routes)
-        self._region = region
+        self._region, self._inventory = region, inventory
         self._counts: dict[str, Counter[str]] = {}
         self._labels: dict[str, dict[str, str]] = {}
         self._titles: dict[str, str] = {}
@@ -153,7 +150,7 @@ class Planner:
         """
         name = f"{event.incident.id}/ticket" if kind == "ticket" else event.incident.id
         labels = self._labels.setdefault(name, alert_labels(event.incident, self._region))
-        title = self._titles.setdefault(name, title_of(event.incident))
+        title = self._titles.setdefault(name, title_of(event.incident, self._inventory))
         return build_notification(event, kind, n, destination, labels=labels, title=title)
 
     def _choose_recipients(self, incident: Incident, kind: NotificationKind) -> list[tuple[str, NotificationKind]]:
@@ -189,13 +186,15 @@ class Planner:
         return msgspec.msgpack.encode(_PlannerState(counts, self._labels, self._notified, self._titles))
 
     @classmethod
-    def restore(cls, routes: Routes | tuple[str, ...], region: str, data: bytes) -> Self:
+    def restore(
+        cls, routes: Routes | tuple[str, ...], region: str, data: bytes, inventory: Inventory = NO_INVENTORY
+    ) -> Self:
         """Rebuild a planner from a :meth:`snapshot`. Raises ``ValueError`` on damaged bytes."""
         try:
             state = msgspec.msgpack.decode(data, type=_PlannerState)
         except msgspec.DecodeError as error:
             raise ValueError(f"damaged notices: {error}") from error
-        planner = cls(routes, region)
+        planner = cls(routes, region, inventory)
         planner._counts = {incident: Counter(numbers) for incident, numbers in state.counts.items()}
         planner._labels = state.labels
         planner._notified = state.told

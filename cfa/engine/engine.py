@@ -123,7 +123,7 @@ class Engine:
         for snapshot in await store.run(store.snapshots):
             try:
                 evaluator = factory.restore(config, snapshot.judgement)
-                planner = Planner.restore(routes, config.region, snapshot.notifications)
+                planner = Planner.restore(routes, config.region, snapshot.notifications, config.inventory)
                 cells = msgspec.json.decode(snapshot.answered, type=set[Cell])
             except ValueError as error:
                 logger.warning("cannot use the snapshot at cursor %d: %s", snapshot.cursor, error)
@@ -137,7 +137,9 @@ class Engine:
             engine._clock_anchor = (max(engine._clock_anchor[0], snapshot.received_at), engine._clock_anchor[1])
             break
         else:
-            engine = cls(config, store, feed, factory(config), Planner(routes, config.region), **clocks)
+            engine = cls(
+                config, store, feed, factory(config), Planner(routes, config.region, config.inventory), **clocks
+            )
         engine._committed_cursor = await store.run(store.committed_cursor)
         if engine._merged_feed is not None:
             engine._merged_feed.resume(engine.cursor, engine._received_at)

@@ -177,6 +177,10 @@ class AffectedService:
     ``state`` is ``pending`` while the service has not been down for its own ``page_after``. ``was_due`` is false
     until then, and the service's own destinations are not notified. ``since`` and ``until`` bound its own failure,
     and ``budget_burned`` is the fraction of its own 30-day error budget that the failure has cost.
+
+    ``reason`` is its most frequent failure reason, with the HTTP ``status`` if there was one. ``address`` is the
+    ``IP:port`` of its failures if they all have the same, and ``locations`` saw them. ``healthy_checks`` and
+    ``healthy_addresses`` have succeeded since it began to fail, and ``healthy_locations`` have seen only successes.
     """
 
     service: str
@@ -189,6 +193,13 @@ class AffectedService:
     since: float | None = None
     until: float | None = None
     budget_burned: float | None = None
+    reason: str = ""
+    status: int | None = None
+    address: str | None = None
+    locations: tuple[str, ...] = ()
+    healthy_checks: tuple[str, ...] = ()
+    healthy_addresses: tuple[str, ...] = ()
+    healthy_locations: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -208,6 +219,8 @@ class Incident:
     * ``children``: the incidents that were merged ("folded") into this one.
     * ``folded_into``: the incident that this one was merged into.
     * ``earlier``: the previous episodes, oldest first.
+    * ``cause``: the one of several failing services that all the others need.
+    * ``slow_ms``: the latency limit that slow responses exceed.
     """
 
     id: str
@@ -241,11 +254,11 @@ class Incident:
     recovery: RecoveryEvidence | None = None
     earlier: tuple[Episode, ...] = ()
     timeline: tuple[TimelineEntry, ...] = ()
-    title: str = ""
     services: tuple[str, ...] = ()
     checks: tuple[str, ...] = ()
-    next_steps: tuple[str, ...] = ()
     affected: tuple[AffectedService, ...] = ()
+    cause: str | None = None
+    slow_ms: float | None = None
 
     @property
     def ended_at(self) -> float | None:
@@ -288,6 +301,11 @@ class Incident:
         return updates
 
     @property
+    def main_reason(self) -> str:
+        """The most frequent failure reason, or "" if none was counted."""
+        return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
+
+    @property
     def is_about_services(self) -> bool:
         """True if only the user's own services fail, in which case the summary starts with the service headline."""
         return "service" in self.scope or self.blast_radius.operations == ("check",)
@@ -308,7 +326,7 @@ class Incident:
         return self.category == "fire_drill"
 
     def to_json(self) -> dict[str, Any]:
-        """Return the INCIDENT of ``docs/reference/api.md``, using only JSON types."""
+        """Return the stored fields, using only JSON types."""
         value: dict[str, Any] = msgspec.to_builtins(self)
         return value
 

@@ -142,10 +142,10 @@ class IncidentDetails(TypedDict):
     blast_radius: NotRequired[BlastRadius]
     recovery: NotRequired[RecoveryEvidence]
     children: NotRequired[tuple[str, ...]]
-    title: NotRequired[str]
     services: NotRequired[tuple[str, ...]]
     checks: NotRequired[tuple[str, ...]]
-    next_steps: NotRequired[tuple[str, ...]]
+    cause: NotRequired[str | None]
+    slow_ms: NotRequired[float | None]
     affected: NotRequired[tuple[AffectedService, ...]]
 
 
@@ -248,10 +248,24 @@ def open_incident(detection: Detection, *, by: str | None = None) -> list[Incide
     return apply_detection(None, AlarmState.OK, detection, by=by)[1]
 
 
-def internal_problem_details(scope: dict[str, str], since: float, summary: str) -> IncidentDetails:
-    """Return the details for an incident about a problem in the alarm engine itself."""
+def warning_example(at: float, reason: str, subject: str, detail: str | None = None) -> FailureExample:
+    """Return the example for a problem that is not one failed request, such as a certificate that expires soon."""
+    return FailureExample(at=at, host="", reason=reason, endpoint=subject, operation="", detail=detail)
+
+
+def internal_problem_details(
+    scope: dict[str, str], since: float, summary: str, error: str | None = None
+) -> IncidentDetails:
+    """Return the details for an incident about a problem in the alarm engine itself. Its example holds the ``error``."""
+    examples = (warning_example(since, "internal_error", next(iter(scope.values())), error),) if error else ()
     return IncidentDetails(
-        scope=scope, category="monitoring", operations=(), side="server", first_failure_at=since, summary=summary
+        scope=scope,
+        category="monitoring",
+        operations=(),
+        side="server",
+        first_failure_at=since,
+        summary=summary,
+        examples=examples,
     )
 
 

@@ -1,15 +1,38 @@
-"""Compose the message of a notification (pure)."""
+"""Compose the message of a notification: a page, an update, a reminder, a ticket or an all-clear (pure)."""
 
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from cfa.incidents.incident import Incident
 from cfa.incidents.notification import REMINDER, Notification
+from cfa.messages.description import Description, Situation, budget_facts
+from cfa.messages.endings import describe_ending
 from cfa.messages.message import Fact, Link, Message, MessageContext, ServiceRow
-from cfa.messages.titles import title_of
-from fivenines_core.model.formatting import budget_percent, duration, local_time
+from cfa.messages.text import printable, shorten
+from cfa.messages.titles import describe
+from fivenines_core.model.formatting import duration
+
+MAX_WORDS = 70
+"""A message without a table of services leaves out its least important facts to stay within this length."""
+MAX_QUOTE_WORDS, MAX_QUOTE_CHARS = 14, 120
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
+_CHANGES = {
+    REMINDER: "Nobody has acknowledged this yet.",
+    "joined": "More services are affected.",
+    "took_over": "This is wider than first reported.",
+    "scope_wider": "This is wider than first reported.",
+    "rescoped": "The affected area is now better known.",
+    "no_canary_data": "No canary reports any more, so the current state is unknown.",
+    "canary_data_again": "Canaries report again.",
+    "maintenance_ended": "Maintenance has ended.",
+    "silence_ended": "Its silence has ended.",
+}
+"""Why this message comes, by the notification's reason, unless title and facts show it."""
 
 
 def heading(notification: Notification) -> str:
-    """Return the label for the kind of message, such as ``PAGE`` or ``RESOLVED``."""
+    """Return the word that starts a notification in ``pages.log``. Scripts read it, so it never changes."""
     incident = notification.incident
     label = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _HEADINGS[notification.notify]
     label = "REMINDER" if notification.reason == REMINDER else label
@@ -19,18 +42,96 @@ def heading(notification: Notification) -> str:
 
 def compose(notification: Notification, context: MessageContext) -> Message:
     """Return the message of a notification."""
-    incident = notification.incident
-    since = local_time(incident.first_failure_at, context.inventory.time_zone, notification.at)
-    facts = [Fact("Response", example.body, is_quote=True) for example in incident.examples[:1] if example.body]
-    facts += [Fact("Error budget", f"{budget_percent(incident.evidence.budget_burned)} used")]
-    facts += [Fact("Next", step) for step in incident.next_steps[:1]]
-    services = [context.inventory.services.get(name) for name in incident.services]
-    return Message(
-        heading=heading(notification),
-        title=title_of(incident),
-        lead=f"Down since {since} ({duration(notification.at - incident.first_failure_at)}).",
-        services=tuple(ServiceRow(part.service, part.summary) for part in incident.affected if len(services) > 1),
-        facts=tuple(facts),
-        link=Link("Acknowledge", context.incident_url(incident.id)),
-        runbook=next((Link("Runbook", service.runbook) for service in services if service and service.runbook), None),
+    message = describe_incident(notification.incident, context, notification.at, notification.reason)
+    return message if notification.incident.state == "closed" else replace(message, heading=heading(notification))
+
+
+def describe_incident(incident: Incident, context: MessageContext, at: float, reason: str = "") -> Message:
+    """Return the message about an incident as it is at ``at``. ``reason`` is that of its latest change."""
+    situation = Situation(incident, context.inventory, at)
+    description = describe(situation)
+    if incident.state == "closed":
+        return _printable(_closing_message(situation, description, context))
+    return _printable(_open_message(situation, description, context, reason))
+
+
+def _open_message(situation: Situation, description: Description, context: MessageContext, reason: str) -> Message:
+    incident = situation.incident
+    services = [service for name in description.services if (service := context.inventory.services.get(name))]
+    change = f"Acknowledged by {incident.acknowledged_by}." if incident.acknowledged_by else ""
+    wants_acknowledgement = incident.severity == "page" and incident.acknowledged_at is None
+    message = Message(
+        heading=incident.severity.upper(),
+        title=description.title,
+        lead=" ".join(filter(None, (change, _CHANGES.get(reason), description.lead))),
+        services=description.rows,
+        link=Link("Acknowledge" if wants_acknowledgement else "Details", context.incident_url(incident.id)),
+        runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
+    )
+    owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
+    facts = [*_note_facts(incident, situation.at), *description.facts, *owners]
+    return _with_facts(message, facts, Fact("Next", description.steps[0]))
+
+
+def _closing_message(situation: Situation, description: Description, context: MessageContext) -> Message:
+    incident, ending = situation.incident, describe_ending(situation, description)
+    label = "MERGED" if incident.folded_into else "TICKET" if incident.closed_reason == "learned_late" else "RESOLVED"
+    message = Message(
+        heading=f"TEST {label}" if incident.is_test else label,
+        title=ending.title,
+        lead=ending.lead,
+        services=tuple(_duration_rows(situation)) if not ending.steps else (),
+        link=Link("Details", context.incident_url(incident.folded_into or incident.id)),
+        is_all_clear=not ending.steps,
+    )
+    facts = [
+        *_note_facts(incident, situation.at),
+        *(Fact("Note", part.note) for part in incident.affected[:3] if part.note),
+        *([Fact("Was", description.title)] if incident.evidence.failures and not message.services else []),
+        *(budget_facts(incident) if any(fact.label == "Error budget" for fact in description.facts) else ()),
+    ]
+    return _with_facts(message, facts, *(Fact("Next", step) for step in ending.steps))
+
+
+def _duration_rows(situation: Situation) -> Iterator[ServiceRow]:
+    """Yield how long each of a few services was down."""
+    incident = situation.incident
+    for part in incident.affected if 1 < len(incident.affected) <= 10 else ():
+        began, ended = incident.outages(part.service)[-1]
+        yield ServiceRow(situation.names([part.service]), f"{duration((ended or began) - began)}, {part.summary}")
+
+
+def _note_facts(incident: Incident, at: float) -> Iterator[Fact]:
+    """Yield the note that an operator gave with the action that causes this message."""
+    for entry in incident.timeline:
+        if entry.at == at and entry.by and entry.note and entry.event in ("acknowledged", "closed"):
+            yield Fact("Note", entry.note, is_quote=True)
+
+
+def _with_facts(message: Message, facts: Iterable[Fact], *last: Fact) -> Message:
+    """Add the ``last`` facts, and before them as many of the others as fit."""
+    kept: list[Fact] = []
+    for fact in map(_shorten_quote, facts):
+        longer = replace(message, facts=(*kept, fact, *last))
+        if message.services or len(longer.text.split()) <= MAX_WORDS:
+            kept.append(fact)
+    return replace(message, facts=(*kept, *last))
+
+
+def _shorten_quote(fact: Fact) -> Fact:
+    if not fact.is_quote:
+        return fact
+    words = printable(fact.text).split()
+    text = " ".join(words[:MAX_QUOTE_WORDS]) + ("…" if len(words) > MAX_QUOTE_WORDS else "")
+    return fact._replace(text=shorten(text, MAX_QUOTE_CHARS))
+
+
+def _printable(message: Message) -> Message:
+    """Replace line breaks and control codes, so that nobody's text can pass for another line of the message."""
+    return replace(
+        message,
+        title=printable(message.title),
+        lead=printable(message.lead),
+        services=tuple(ServiceRow(*map(printable, row)) for row in message.services),
+        facts=tuple(Fact(printable(fact.label), printable(fact.text), fact.is_quote) for fact in message.facts),
     )

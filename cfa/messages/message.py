@@ -1,11 +1,12 @@
 """Define a message: what people are told about an incident, independent of any channel (pure).
 
-Every field is plain text that may come from a user or a monitored service. Each channel escapes it in its own way.
+Every field is one printable line of plain text that may come from a user or a monitored service. Each channel escapes it in its own way.
 """
 
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from cfa.messages.text import shorten
 from fivenines_core.model.inventory import Inventory
 
 MAX_FIRST_LINE_CHARS = 100
@@ -50,7 +51,7 @@ class Message:
     """One message, in reading order.
 
     ``heading`` is its kind, such as ``PAGE``, and ``title`` says what happened. ``lead`` says since when and how bad it
-    is. ``link`` leads to the incident in the console.
+    is. ``link`` leads to the incident in the console. ``is_all_clear`` is true only for an end that was measured.
     """
 
     heading: str
@@ -60,12 +61,12 @@ class Message:
     facts: tuple[Fact, ...] = ()
     link: Link
     runbook: Link | None = None
+    is_all_clear: bool = False
 
     @property
     def first_line(self) -> str:
         """The heading and the title, shortened to fit a lock screen."""
-        line = f"{self.heading} {self.title}"
-        return line if len(line) <= MAX_FIRST_LINE_CHARS else f"{line[: MAX_FIRST_LINE_CHARS - 1].rstrip()}…"
+        return shorten(f"{self.heading} {self.title}", MAX_FIRST_LINE_CHARS)
 
     @property
     def links(self) -> tuple[Link, ...]:

@@ -1,8 +1,40 @@
-"""Write the title of an incident: what fails and how, without statistics (pure)."""
+"""Describe any incident, by handing it to the module for its kind (pure)."""
+
+from collections.abc import Callable
 
 from cfa.incidents.incident import Incident
+from cfa.messages import monitoring, risks
+from cfa.messages.checks import describe_checks
+from cfa.messages.counters import describe_counters, describe_slowness
+from cfa.messages.description import Description, Situation
+from cfa.messages.store import describe_store
+from fivenines_core.model.inventory import Inventory
+
+NO_INVENTORY = Inventory()
+
+_KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Description]], ...] = (
+    (lambda incident: incident.is_test, monitoring.describe_test),
+    (lambda incident: incident.is_about_delivery, monitoring.describe_destination),
+    (lambda incident: incident.is_internal and "fire_drill" in incident.scope, monitoring.describe_late_test),
+    (lambda incident: incident.is_internal, monitoring.describe_task),
+    (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
+    (lambda incident: incident.category == "monitoring", monitoring.describe_silence),
+    (lambda incident: incident.category == "durability", risks.describe_archive),
+    (lambda incident: incident.category == "latency", describe_slowness),
+    (lambda incident: incident.reason == "certificate_expires_soon", risks.describe_certificates),
+    (lambda incident: incident.reason == "replica_stale", risks.describe_replicas),
+    (lambda incident: incident.affected, describe_checks),
+    (lambda incident: incident.evidence.failures and not incident.reasons, describe_counters),
+    (lambda incident: incident.blast_radius.operations == ("check",), describe_checks),
+)
+"""Each kind's test and describer. The first match wins, and anything else is about probes of a store."""
 
 
-def title_of(incident: Incident) -> str:
-    """Return the incident's title."""
-    return incident.title or incident.summary.partition(";")[0]
+def describe(situation: Situation) -> Description:
+    """Return the description of an incident."""
+    return next((write for matches, write in _KINDS if matches(situation.incident)), describe_store)(situation)
+
+
+def title_of(incident: Incident, inventory: Inventory = NO_INVENTORY) -> str:
+    """Return what fails and how, without statistics. With an inventory, services go by their titles."""
+    return describe(Situation(incident, inventory, incident.opened_at)).title

@@ -3,13 +3,28 @@
 from typing import Any
 
 from cfa.incidents.incident import Incident
-from cfa.messages.titles import title_of
+from cfa.messages.compose import describe_incident
+from cfa.messages.description import Situation
+from cfa.messages.endings import describe_ending
+from cfa.messages.message import MessageContext
+from cfa.messages.titles import NO_INVENTORY, describe
+from fivenines_core.model.inventory import Inventory
 
 
-def incident_view(incident: Incident) -> dict[str, Any]:
-    """Return the INCIDENT of ``docs/reference/api.md``."""
+def incident_view(incident: Incident, inventory: Inventory = NO_INVENTORY) -> dict[str, Any]:
+    """Return the INCIDENT of ``docs/reference/api.md``. With an inventory, services go by their titles."""
+    situation = Situation(incident, inventory, incident.opened_at)
+    description = describe(situation)
+    steps = description.steps if incident.state == "open" else describe_ending(situation, description).steps
     return incident.to_json() | {
-        "title": title_of(incident),
+        "title": description.title,
+        "next_steps": list(steps),
+        "time_zone": inventory.time_zone,
         "ended_at": incident.ended_at,
         "duration_seconds": incident.duration_seconds,
     }
+
+
+def message_view(incident: Incident, context: MessageContext, at: float) -> dict[str, str]:
+    """Return the field ``message`` of a single incident: the text that a destination would be sent at ``at``."""
+    return {"message": describe_incident(incident, context, at).text}

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from cfa.incidents.incident import Episode, Incident
+from cfa.messages.titles import title_of
 from cfa.reports.period import Period
 from cfa.reports.sla import Verdict
 
@@ -216,7 +217,7 @@ class ReportedIncident:
             category=incident.category,
             folded_into=incident.folded_into,
             notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
-            title=incident.title,
+            title=title_of(incident),
             blip=incident.closed_reason == "blip",
         )
 

@@ -78,11 +78,15 @@ class RollingWindows:
         self.capacity += extra
 
     def advance(self, at: float) -> None:
-        """Advance the windows to ``at`` and expire old buckets; an earlier time is ignored."""
+        """Advance the windows to ``at`` and expire old buckets; an earlier time is ignored.
+
+        An empty ring has no time of its own yet. Otherwise a status request before the first result would tie it to the
+        alarm engine's clock, and it would drop the results of a collector whose clock is behind.
+        """
         for i, resolution in enumerate(RESOLUTIONS):
             bucket = int(at // resolution.seconds)
             now = self._current_buckets[i]
-            if now is None:
+            if now is None or (bucket < now and not self._rings[i].any()):
                 self._current_buckets[i] = bucket
                 continue
             for new in range(now + 1, min(bucket, now + resolution.slots) + 1):

@@ -40,6 +40,7 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
             interval_seconds=check.cadence_seconds or canary.cadence_seconds,
             timeout_seconds=check.deadline_seconds or canary.deadline_seconds,
             address_count=check.address_count,
+            request=check.request_summary,
         )
     hosts = len(canary.zones) * canary.hosts_per_zone
     services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}

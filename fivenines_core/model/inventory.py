@@ -16,13 +16,15 @@ class MonitoredCheck:
     """One check of a service. ``id`` is its unique name.
 
     Each canary host probes each of its ``address_count`` configured addresses once per ``interval_seconds``. A check
-    without configured addresses counts as one, however many its host name resolves to.
+    without configured addresses counts as one, however many its host name resolves to. ``request`` describes it
+    without secrets, as its failures do: ``POST https://shop.example/orders``.
     """
 
     id: str
     interval_seconds: float
     timeout_seconds: float
     address_count: int = 1
+    request: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

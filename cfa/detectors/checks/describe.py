@@ -1,15 +1,16 @@
 """Build the details of an incident from the alerts of its services (pure)."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from typing import Literal
 
 from cfa.detectors.checks.alert import MAX_EXAMPLES, Alert, AlertState
 from cfa.detectors.checks.monitor import RECOVERED, RECOVERY_REASONS
+from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.store.finding import FailureBreakdown, classify_failure
 from cfa.detectors.store.recovery import failure_ratio_upper_bound
 from cfa.detectors.store.server_view import side_of
-from cfa.incidents.headline import describe_request, describe_response
 from cfa.incidents.incident import (
     AffectedService,
     BlastRadius,
@@ -20,26 +21,17 @@ from cfa.incidents.incident import (
     ServerAssessment,
 )
 from cfa.incidents.lifecycle import IncidentDetails
+from cfa.messages.description import example_of, failure_phrase, on_request
 from cfa.statistics.objective import Objective, jeffreys_interval
 from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 
-NO_SERVERS = ServerAssessment(detail="none that this service runs on is scraped")
+NO_SERVERS = ServerAssessment()
 MAX_NAMES = 3
-"""A title names this many services, and counts them if there are more."""
-
-NEXT_STEPS: tuple[tuple[str, str], ...] = (
-    ("dns_", "check the name's DNS records and name servers"),
-    ("certificate_", "renew or roll back the certificate"),
-    ("tls_", "check the certificate and the TLS settings"),
-    ("connect_", "check that it is running and reachable"),
-    ("deadline", "check its load and its dependencies"),
-    ("", "check its log and its last deployment"),
-)
-"""The first step by the prefix of the most frequent failure reason."""
+"""A summary names this many services, and counts them if there are more."""
 
 
-def affected_service(alert: Alert, summary: str = "", budget_burned: float | None = None) -> AffectedService:
+def affected_service(alert: Alert) -> AffectedService:
     """Return a service's part in an incident. A ticket waits for no ``page_after`` of the services that it names."""
     state: Literal["pending", "failing", "recovered"] = "recovered" if alert.state is AlertState.HEALTHY else "failing"
     if alert.state is AlertState.PENDING and alert.kind == "outage":
@@ -50,23 +42,24 @@ def affected_service(alert: Alert, summary: str = "", budget_burned: float | Non
         state=state,
         scope=alert.scope,
         checks=checks,
-        summary=summary,
         was_due=alert.has_fired or alert.kind != "outage",
         note=alert.note,
         since=alert.started_at,
         until=alert.ended_at,
-        budget_burned=budget_burned,
     )
 
 
 class IncidentWriter:
-    """Describes alerts. It needs the inventory for dependencies and error budgets."""
+    """Describes alerts. It needs the inventory for dependencies and error budgets, and a way to look up what still works."""
 
-    def __init__(self, region: str, inventory: Inventory, objective: Objective) -> None:
+    def __init__(
+        self, region: str, inventory: Inventory, objective: Objective, still_healthy: Callable[[Alert], StillHealthy]
+    ) -> None:
+        self._still_healthy = still_healthy
         self._region, self._inventory, self._objective = region, inventory, objective
 
     def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
-        """Return the details of an incident with these open and ``ended`` alerts. The open ones set title and scope."""
+        """Return the details of an incident with these open and ``ended`` alerts. The open ones set the scope."""
         subjects, cause = self._cause_first(alerts or ended)
         everything = [*subjects, *(ended if alerts else ())]
         reasons, evidence = _total(alert.counts.reasons for alert in everything), self._evidence(everything)
@@ -86,31 +79,44 @@ class IncidentWriter:
         checks = tuple(sorted({check for alert in everything for check in alert.counts.checks}))
         succeeding = _total(alert.counts.succeeding_hosts for alert in everything)
         scope = self._scope(subjects)
-        title = _title(subjects, cause, scope)
         details = IncidentDetails(
             scope=scope,
             finding=classify_failure(breakdown, NO_SERVERS),
             operations=("read",),
             side=side_of(NO_SERVERS, phases),
             first_failure_at=min(alert.started_at for alert in everything),
-            summary=_summary(title, subjects, everything, evidence),
+            summary=_summary(_headline(subjects, cause, scope), subjects, everything, evidence),
             evidence=evidence,
             witnesses=IncidentObservers(bad=evidence.hosts, good=tuple(sorted(set(succeeding) - set(evidence.hosts)))),
             servers=NO_SERVERS,
             reasons=reasons,
             examples=tuple(_examples(subjects)[:MAX_EXAMPLES]),
             blast_radius=BlastRadius(endpoints=checks, operations=("check",), tables=tuple(sorted(services))),
-            title=title,
             services=services,
             checks=checks,
-            next_steps=(_next_step(subjects, cause),),
-            affected=tuple(
-                affected_service(alert, _how_it_fails([alert]), self._budget_burned(alert)) for alert in everything
-            ),
+            cause=cause.service if cause else None,
+            affected=tuple(map(self.part_of, everything)),
         )
         if not alerts:
             details["recovery"] = _recovery(ended)
         return details
+
+    def part_of(self, alert: Alert) -> AffectedService:
+        """Return a service's part in an incident, with how it fails and what still works."""
+        counts, reason = alert.counts, _main_reason([alert])
+        example, healthy = example_of(reason, counts.examples), self._still_healthy(alert)
+        return replace(
+            affected_service(alert),
+            summary=_how_it_fails([alert]),
+            budget_burned=self._budget_burned(alert),
+            reason=reason,
+            status=example.status if example else None,
+            address=counts.endpoints[0] if len(counts.endpoints) == 1 else None,
+            locations=tuple(sorted(counts.locations)),
+            healthy_checks=healthy.checks,
+            healthy_addresses=healthy.addresses,
+            healthy_locations=healthy.locations,
+        )
 
     def _cause_first(self, alerts: Sequence[Alert]) -> tuple[list[Alert], Alert | None]:
         """Sort alerts by how many of the others need their service, and return the one that all others need, if any."""
@@ -170,24 +176,25 @@ def _examples(alerts: Sequence[Alert]) -> list[FailureExample]:
     ]
 
 
+def _main_reason(alerts: Sequence[Alert]) -> str:
+    return next(iter(_total(alert.counts.reasons for alert in alerts)), "")
+
+
 def _how_it_fails(alerts: Sequence[Alert]) -> str:
     """Return a text such as ``HTTP 500 on POST /orders``."""
-    reason = next(iter(_total(alert.counts.reasons for alert in alerts)), "")
     examples = _examples(alerts)
-    response = describe_response(reason, next((example for example in examples if example.reason == reason), None))
+    response = failure_phrase(_main_reason(alerts), examples)
     checks = {check for alert in alerts for check, _ in alert.targets}
     if len(checks) > 1:
         return f"{response} on {len(checks)} checks"
-    return response + describe_request(
-        [example for example in examples if example.endpoint in checks][:1] or examples[:1]
-    )
+    return response + on_request([example for example in examples if example.endpoint in checks][:1] or examples[:1])
 
 
 def _names(alerts: Sequence[Alert]) -> str:
     return join_names(alert.service for alert in alerts) if len(alerts) <= MAX_NAMES else f"{len(alerts)} services"
 
 
-def _title(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
+def _headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
     first = alerts[0]
     if first.location:
         return f"{first.location} cannot reach {_names(alerts)}: {_how_it_fails(alerts)}"
@@ -201,14 +208,14 @@ def _title(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) 
     return f"{_names(alerts)}{place}: {_how_it_fails(alerts)}"
 
 
-def _summary(title: str, subjects: Sequence[Alert], everything: Sequence[Alert], evidence: IncidentEvidence) -> str:
-    """Return the title with the failure ratio or the duration, and then clauses with the remaining facts."""
+def _summary(headline: str, subjects: Sequence[Alert], everything: Sequence[Alert], evidence: IncidentEvidence) -> str:
+    """Return the headline with the failure ratio or the duration, and then clauses with the remaining facts."""
     started_at, first = min(alert.started_at for alert in everything), subjects[0]
     if first.ended_at is None:
-        lead = f"{title}, {percent(evidence.share)} since {time_of_day(started_at)}"
+        lead = f"{headline}, {percent(evidence.share)} since {time_of_day(started_at)}"
     else:
         outcome = "back" if first.end_reason in RECOVERY_REASONS else "closed"
-        lead = f"{title}, {outcome} after {duration(max(alert.ended_at or 0.0 for alert in subjects) - started_at)}"
+        lead = f"{headline}, {outcome} after {duration(max(alert.ended_at or 0.0 for alert in subjects) - started_at)}"
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
     clauses = [lead, f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}"]
     if len(subjects) > MAX_NAMES:
@@ -216,21 +223,6 @@ def _summary(title: str, subjects: Sequence[Alert], everything: Sequence[Alert],
     if recovered := everything[len(subjects) :]:
         clauses.append(f"no longer failing: {_names(recovered)}")
     return "; ".join([*clauses, *(alert.note for alert in subjects[:MAX_NAMES] if alert.note)])
-
-
-def _next_step(alerts: Sequence[Alert], cause: Alert | None) -> str:
-    if location := alerts[0].location:
-        return f"check the network of {location}; other locations succeed"
-    if len(alerts) > 1 and cause is None:
-        shared = set.intersection(*(set(alert.counts.endpoints) for alert in alerts))
-        return (
-            f"check {min(shared)}, which they share"
-            if shared
-            else "they failed at the same time; check what they share"
-        )
-    reason = next(iter(_total([alerts[0].counts.reasons])), "")
-    step = next(step for prefix, step in NEXT_STEPS if reason.startswith(prefix))
-    return f"start with {cause.service}: {step}" if cause else step
 
 
 def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:

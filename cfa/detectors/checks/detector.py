@@ -10,6 +10,7 @@ from cfa.detectors.checks.alert import Alert, Failure
 from cfa.detectors.checks.describe import IncidentWriter
 from cfa.detectors.checks.groups import GroupsState, IncidentGroups
 from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
+from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
 from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
 from cfa.incidents.triage import Triage
@@ -48,7 +49,9 @@ class CheckDetector:
         owners = {check: name for name, service in config.inventory.services.items() for check in service.checks}
         self._environment = Environment(false_pages, config.removed, burn_severity, owners, config.inventory.locations)
         self.groups = IncidentGroups(
-            config.inventory, triage, IncidentWriter(config.region, config.inventory, self._objective)
+            config.inventory,
+            triage,
+            IncidentWriter(config.region, config.inventory, self._objective, self._still_healthy),
         )
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
@@ -114,6 +117,9 @@ class CheckDetector:
         self._monitors = {
             name: monitor for name, monitor in self._monitors.items() if monitor.state.checks or name in self._active
         }
+
+    def _still_healthy(self, alert: Alert) -> StillHealthy:
+        return self.monitor(alert.service).results.still_healthy(alert.targets, alert.started_at)
 
     def _alerts(self) -> list[Alert]:
         return [alert for name in sorted(self._active) for alert in self._active[name].state.alerts.values()]

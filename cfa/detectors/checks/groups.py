@@ -291,7 +291,7 @@ class IncidentGroups:
         adopted = replace(
             incident,
             services=tuple(alert.service for alert in alerts),
-            affected=tuple(map(affected_service, alerts)),
+            affected=tuple(map(self._writer.part_of, alerts)),
         )
         own = [alert for alert in alerts if alert.incident_id is None]
         group = self.state.open[incident.id] = Group(adopted, at, _failing_targets(own))

@@ -2,7 +2,8 @@
 
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. Downtime is counted
 from evidence, between the starts of failed probes, and never from the mere passing of time. Only a good result, an
-operator or the removal of a check ends an alert. ``docs/guide/alerts.md`` has the rules.
+operator or the removal of a check ends an alert. If the failing address has left DNS, good results at the check's other
+addresses count. ``docs/guide/alerts.md`` has the rules.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -28,7 +29,6 @@ from cfa.detectors.checks.status import ServiceStatus
 from cfa.detectors.checks.target import GRACE_SECONDS, Target, locations_needed
 from cfa.incidents.incident import Severity
 from cfa.incidents.removal import IN_FLIGHT_SECONDS, NO_LONGER_WATCHED
-from fivenines_core.model.formatting import join_names
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.model.subject import Subject
@@ -280,8 +280,6 @@ class ServiceMonitor:
                     MIN_LOCATION_SECONDS, self.wait(now)[0]
                 ):
                     self._fire(alert, "minority_of_locations")
-                others = join_names(sorted(name for name, other in target.votes.items() if other.is_up))
-                alert.note = f"{others} can reach {self.service.name}"
 
     def _check_location_over(self, alert: Alert, now: float) -> None:
         targets = [target for key in alert.targets if (target := self.results.get(key))]

@@ -1,11 +1,12 @@
 """Keep the latest results of one service's checks, by check, address and location (pure)."""
 
 from collections.abc import Collection, Iterator
+from typing import NamedTuple
 
 import msgspec
 
 from cfa.detectors.checks.alert import TargetKey
-from cfa.detectors.checks.target import Target, Timing
+from cfa.detectors.checks.target import Target, Timing, Vote
 from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
 from fivenines_core.model.subject import Subject
 
@@ -20,6 +21,18 @@ class CheckResults(msgspec.Struct, array_like=True):
 
     targets: dict[str, Target] = {}
     successes: int = 0
+
+
+class StillHealthy(NamedTuple):
+    """What has succeeded, and never failed, since an alert began.
+
+    ``checks`` have no failing address. ``addresses`` belong to the failing checks. ``locations`` reach the failing
+    targets.
+    """
+
+    checks: tuple[str, ...] = ()
+    addresses: tuple[str, ...] = ()
+    locations: tuple[str, ...] = ()
 
 
 class ServiceResults:
@@ -83,6 +96,25 @@ class ServiceResults:
         del self._checks[key[0]].targets[key[1]]
         if not self._checks[key[0]].targets:
             del self._checks[key[0]]
+
+    def still_healthy(self, failing: Collection[TargetKey], since: float) -> StillHealthy:
+        """Return what is known to work besides the ``failing`` targets. An older success shows nothing."""
+
+        def works(votes: Collection[Vote]) -> bool:
+            return any(vote.good_at >= since for vote in votes) and all(vote.failed_at < since for vote in votes)
+
+        by_check: dict[str, list[Vote]] = {}
+        by_address: dict[str, list[Vote]] = {}
+        by_location: dict[str, list[Vote]] = {}
+        failing_checks = {check for check, _ in failing}
+        for (check, address), target in self.targets():
+            by_check.setdefault(check, []).extend(target.votes.values())
+            if address and check in failing_checks:
+                by_address.setdefault(address, []).extend(target.votes.values())
+            for location, vote in target.votes.items() if (check, address) in failing else ():
+                by_location.setdefault(location, []).append(vote)
+        groups = (by_check, by_address, by_location)
+        return StillHealthy(*(tuple(name for name in sorted(group) if works(group[name])) for group in groups))
 
     def scope_of(self, failing: Collection[TargetKey]) -> dict[str, str]:
         """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``)."""

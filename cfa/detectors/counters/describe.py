@@ -102,6 +102,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
             share_of_region=_traffic_fraction(alert, counter_set),
         ),
         children=tuple(alert.children),
+        slow_ms=context.limit_ms,
     )
 
 

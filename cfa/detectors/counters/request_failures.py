@@ -169,7 +169,7 @@ class RequestFailureDetector:
             )
             return replace(context, finding="masked_by_retries", text=text, ticket="masked_by_retries")
         return (
-            replace(context, text="nobody else tells of it", ticket=ONE_CUSTOMER_ALONE)
+            replace(context, text="nobody else reports it", ticket=ONE_CUSTOMER_ALONE)
             if reports.is_one_customer
             else context
         )

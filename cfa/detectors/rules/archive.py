@@ -12,7 +12,7 @@ from typing import Any
 import msgspec
 
 from cfa.config import DurabilityConfig
-from cfa.incidents.incident import Incident, Severity
+from cfa.incidents.incident import Incident, ServerAssessment, Severity
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry
@@ -138,6 +138,7 @@ class StalledArchiveDetector:
         self, unhealthy: list[ArchiveReport], scope: dict[str, str], old: Incident | None = None
     ) -> IncidentDetails:
         began = [report.at - report.age for report in unhealthy]
+        spent = max(report.spent for report in unhealthy)
         return IncidentDetails(
             scope=scope,
             category="durability",
@@ -146,6 +147,7 @@ class StalledArchiveDetector:
             side="server",
             first_failure_at=min(began if old is None else [old.first_failure_at, *began]),
             summary=self._summary(unhealthy, scope),
+            servers=ServerAssessment(detail=f"{100 * spent:.0f} % used; at 95 % writes are rejected"),
         )
 
     def _severity(self, unhealthy: list[ArchiveReport]) -> tuple[Severity, str]:

@@ -63,7 +63,7 @@ class EndpointTicketDetector(Generic[T]):
         details = self._details(active)
         if old is None:
             return Detection(AlarmSignal.TICKET, self.reason, at, details, self.key)
-        is_news = details["summary"] != old.summary
+        is_news = details.get("examples") != old.examples
         return Detection(AlarmSignal.NEWS, "scope_changed", at, details, self.key) if is_news else None
 
     def _details(self, active: dict[str, T]) -> IncidentDetails:

@@ -2,7 +2,7 @@
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
-from cfa.incidents.lifecycle import IncidentDetails
+from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -59,6 +59,7 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
             first_failure_at=min(warning.since for warning in active.values()),
             summary=f"renew the certificate of {descriptions}",
             reasons={self.reason: len(active)},
+            examples=tuple(warning_example(w.since, self.reason, name, w.ends) for name, w in active.items()),
             blast_radius=BlastRadius(
                 endpoints=tuple(active), operations=(OperationClass.CHECK.value,), tables=tuple(services)
             ),

@@ -75,5 +75,5 @@ def resolved_by_hand(incidents: Iterable[Incident]) -> dict[str, float]:
 def _open_for_destination(name: str, backlog: DeliveryBacklog, now: float) -> list[IncidentEvent]:
     waited = now - backlog.waits_since
     summary = f"pages do not get through to {name}: one has waited for {waited:.0f} s ({backlog.error[:200]})"
-    details = internal_problem_details({"destination": name}, backlog.waits_since, summary)
+    details = internal_problem_details({"destination": name}, backlog.waits_since, summary, backlog.error[:200])
     return open_incident(Detection(AlarmSignal.PAGE, BROKEN, now, details, key="pager"))

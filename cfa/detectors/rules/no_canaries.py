@@ -30,8 +30,8 @@ def detect_silence(region: str, at: float, canary_at: float, servers: ServerAsse
         operations=(),
         side="client",
         first_failure_at=canary_at,
-        summary=f"region {region}: monitoring down: no canary was heard since {since} UTC, so nobody knows what customers "
-        f"get; servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}",
+        summary=f"region {region}: monitoring down: no canary has reported since {since} UTC; "
+        f"servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}",
         servers=servers,
     )
     return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)

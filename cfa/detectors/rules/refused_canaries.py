@@ -4,7 +4,7 @@ That is not an outage, but the service is unmonitored and a green console would 
 """
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
-from cfa.incidents.lifecycle import IncidentDetails
+from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.observation import Level, OperationClass
 from fivenines_core.wire.own_faults import OWN_FAULTS
@@ -54,5 +54,6 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
             operations=(),
             side="client",
             first_failure_at=since,
-            summary=f"nobody watches {', '.join(active)} since {clock} UTC: {reasons}",
+            summary=f"monitoring of {', '.join(active)} stopped at {clock} UTC: {reasons}",
+            examples=tuple(warning_example(w.since, w.reason, name) for name, w in active.items()),
         )

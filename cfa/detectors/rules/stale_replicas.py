@@ -6,7 +6,7 @@ page, because the local region still serves its customers.
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
-from cfa.incidents.lifecycle import IncidentDetails
+from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry
@@ -58,5 +58,6 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
             first_failure_at=min(warning.since for warning in active.values()),
             summary=f"no recent writes {descriptions}; replication lags, or that region or its canaries are down",
             reasons={self.reason: len(active)},
+            examples=tuple(warning_example(w.since, self.reason, name, w.sources) for name, w in active.items()),
             blast_radius=BlastRadius(tables=tuple(active)),
         )

@@ -91,6 +91,6 @@ def evaluate(tasks: Mapping[str, TaskStatus], known: Iterable[Incident], now: fl
 
 
 def _open_ticket(task: TaskStatus, now: float) -> list[IncidentEvent]:
-    summary = f"a task of the judgement fails and is begun again: {task.name} ({task.error}); pages are judged as ever"
-    details = internal_problem_details({"task": task.name}, task.failed_at or now, summary)
+    summary = f"a background task of the alarm engine failed and is restarted: {task.name} ({task.error})"
+    details = internal_problem_details({"task": task.name}, task.failed_at or now, summary, task.error)
     return open_incident(Detection(AlarmSignal.TICKET, FAILED, now, details))

@@ -1,4 +1,4 @@
-"""Classify an incident as an outage, a gray failure, wrong answers and so on, and hold the text for each (pure).
+"""Classify an incident as an outage, a gray failure, wrong answers and so on (pure).
 
 This classification is called the incident's *finding*. It combines what the canaries saw, what the servers' own metrics
 say, and what the routers report about the failed requests. Servers are *silent* if their metrics cannot be scraped.
@@ -18,7 +18,6 @@ say, and what the routers report about the failed requests. Servers are *silent*
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
-from types import MappingProxyType
 
 from cfa.config.policy import KINDS, WRONG_ANSWERS_PAGE
 from cfa.incidents.incident import Finding, ServerAssessment
@@ -98,73 +97,3 @@ def describe_outcomes(outcomes: Mapping[str, int]) -> str:
         return ""
     parts = ", ".join(f"{n} {texts[outcome]}" for outcome, n in known.most_common())
     return f"of {sum(known.values())} failed requests that routers were asked about, {parts}"
-
-
-@dataclass(frozen=True, slots=True)
-class FindingText:
-    """The display name of a finding, its meaning and the recommended first step.
-
-    A ``step`` that ends in "; " is followed by advice for the scope, and an empty one leaves only that advice.
-    ``begun`` describes the event that the incident's start time refers to.
-    """
-
-    name: str
-    means: str
-    step: str = ""
-    begun: str = "first failed attempt"
-
-
-FINDING_TEXTS: MappingProxyType[Finding, FindingText] = MappingProxyType(
-    {
-        "unknown": FindingText(
-            "Failing", "the servers have not been heard since, so it is not known how far requests come"
-        ),
-        "outage": FindingText("Outage", "clients fail and the servers fail requests, too"),
-        "gray_failure": FindingText(
-            "Gray failure",
-            "clients fail while the servers call themselves well",
-            "do not trust the servers' dashboards; ",
-        ),
-        "never_arrived": FindingText(
-            "Requests never arrive",
-            "clients fail before any server has their request",
-            "look at what lies before the servers (DNS, load balancer, network, power); ",
-        ),
-        "correctness": FindingText(
-            "Wrong answers",
-            "requests are answered, but wrongly: lost or stale writes, deletes that came back, or damaged values",
-            "stop what changes data there (deployments, repairs, clean-ups), keep every replica as it is and compare them (scrub)",
-        ),
-        "masked_by_retries": FindingText(
-            "Hidden from customers",
-            "requests fail, and succeed when customers' programs try again",
-            "nobody is known to be hurt yet, so look before retries no longer help; ",
-        ),
-        "not_covered": FindingText(
-            "Customers hurt, canaries do not cover it",
-            "customers' requests fail, and no canary asks this",
-        ),
-        "slow": FindingText(
-            "Slow",
-            "answers come, but later than promised",
-            "nothing is down; look at load, at what it waits for, and at its last deployment",
-            begun="first late answer",
-        ),
-        "monitoring_blind": FindingText(
-            "Monitoring down",
-            "no canary is heard, or the service refuses them: nobody knows what customers get",
-            "mend what is named above, or check the collector's disk and start the collector and the canaries again; until then the servers' own metrics are all there is",
-            begun="a canary was last heard",
-        ),
-        "canaries_in_trouble": FindingText(
-            "Canaries in trouble", "only witnesses of one place see it: their own trouble, not the customers'"
-        ),
-        "durability": FindingText(
-            "Durability at risk",
-            "nobody is hurt yet, but what is stored is in danger",
-            "look why the log does not reach the archive (its store, the network to it, its credentials); ",
-            begun="the oldest change that is not archived",
-        ),
-    }
-)
-"""The text for each finding."""

@@ -1,13 +1,12 @@
 """Build the headline for a failure of a ``dynamodb:`` service: where it fails, how, and on which request (pure).
 
-For example: ``orders, az1 (10.0.1.5): HTTP 500 on orders``. The incident summary starts with it, and so do pages,
-mails, the status and the console.
+For example: ``orders, az1 (10.0.1.5): HTTP 500 on orders``. The incident summary starts with it.
 """
 
 from collections.abc import Collection, Iterable, Mapping
 
-from cfa.incidents.headline import describe_request, describe_response
 from cfa.incidents.incident import FailureExample
+from cfa.messages.description import failure_phrase, on_request
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import service_of
 
@@ -26,8 +25,7 @@ def failure_headline(
 ) -> str:
     """Return the headline, without statistics. ``paths`` covers all failures; ``failures`` holds some examples."""
     top_reason = max(reasons, key=lambda reason: (reasons[reason], reason), default="")
-    example = next((f for f in failures if f.reason == top_reason), None)
-    return f"{_describe_location(scope, paths, failures)}: {describe_response(top_reason, example)}{describe_request(failures)}"
+    return f"{_describe_location(scope, paths, failures)}: {failure_phrase(top_reason, failures)}{on_request(failures)}"
 
 
 def _describe_location(

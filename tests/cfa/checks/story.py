@@ -37,9 +37,13 @@ class Story:
         self.locations, self.second, self._cursor = locations, 0, 0
         self.sent: list[Notification] = []
         self.address_of: Callable[[Probe], str | None] = lambda _: None
+        self.failure_of: Callable[[Probe], dict] = lambda _: {}
+        """The fields in which a failure differs from an HTTP 500."""
         self.config = self._parse(services, sections)
         self.evaluator = Evaluator(self.config.cfa)
-        self._planner = Planner(Routes.from_config(self.config.cfa.destinations, self.config.cfa.routes), "local")
+        self._planner = Planner(
+            Routes.from_config(self.config.cfa.destinations, self.config.cfa.routes), "local", self.config.cfa.inventory
+        )
 
     def _parse(self, services, sections):
         services = {
@@ -85,14 +89,12 @@ class Story:
         series = Series(vantage=Vantage.CANARY, host=f"{probe.location}-canary-1", zone=probe.location, **columns)
         if not fails:
             return Reading(series=series, at=at, counts={Outcome.SUCCESS: 1})
-        address = f"{router or probe.service}:80"
+        fields = {"reason": "unexpected_status", "status": 500, "asked": f"GET http://{probe.service}.example/"}
         failure = Observation(
             at=at + 0.25,
             outcome=Outcome.SERVER_FAULT,
-            reason="unexpected_status",
-            status=500,
-            address=address,
-            asked=f"GET http://{probe.service}.example/",
+            address=f"{router or probe.service}:80",
+            **fields | self.failure_of(probe),
             **columns,
         )
         return Reading(series=series, at=at, counts={Outcome.SERVER_FAULT: 1}, failures=(failure,))

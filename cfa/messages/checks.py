@@ -1,0 +1,144 @@
+"""Describe an incident that a service's own checks found (pure)."""
+
+from collections.abc import Iterator, Sequence
+
+from cfa.incidents.incident import AffectedService, Incident
+from cfa.messages.description import (
+    Description,
+    Situation,
+    budget_facts,
+    example_of,
+    failure_phrase,
+    on_request,
+    response_facts,
+    short_request,
+    some_of,
+)
+from cfa.messages.message import Fact, ServiceRow
+from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.reasons import phrase_of, step_of
+
+MAX_ROWS = 10
+PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")
+"""The reasons of incidents in which only some probes fail."""
+
+
+def describe_checks(situation: Situation) -> Description:
+    """Describe one failing service, several that fail together, or a location that cannot reach them."""
+    incident = situation.incident
+    parts = incident.affected or _parts_of_older(incident)
+    failing = [part for part in parts if part.state != "recovered"] or parts
+    first, names = failing[0], [part.service for part in failing]
+    responses = response_facts(example_of(first.reason, [e for e in incident.examples if e.endpoint in first.checks]))
+    if location := incident.scope.get("observer_zone"):
+        return _describe_location(situation, location, failing, tuple(responses))
+    return Description(
+        subject=situation.names([part.service for part in parts]),
+        title=_title(situation, failing),
+        lead=_lead(situation, failing),
+        services=tuple(names),
+        rows=tuple(_rows(situation, parts)) if len(parts) > 1 else (),
+        facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ()), *budget_facts(incident)),
+        steps=tuple(_steps(situation, failing)),
+    )
+
+
+def _parts_of_older(incident: Incident) -> tuple[AffectedService, ...]:
+    """Return the parts of an incident that an older release stored, which kept only totals for all its services."""
+    reason, example = incident.main_reason, example_of(incident.main_reason, incident.examples)
+    return tuple(
+        AffectedService(
+            service=name,
+            state="failing",
+            scope=incident.scope,
+            checks=incident.blast_radius.endpoints,
+            summary=failure_phrase(reason, incident.examples) + on_request(incident.examples),
+            reason=reason,
+            status=example.status if example else None,
+        )
+        for name in incident.services or incident.blast_radius.tables or (incident.scope.get("service", "a service"),)
+    )
+
+
+def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
+    incident, first = situation.incident, failing[0]
+    names, phrase = situation.names([part.service for part in failing]), phrase_of(first.reason, first.status)
+    place = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
+    place += f" at {incident.scope['router']}" if "router" in incident.scope else ""
+    if len(failing) == 1:
+        return f"{names}{place}: {'intermittent ' if incident.reason in PARTIAL_REASONS else ''}{first.summary}"
+    if incident.cause:
+        others = situation.names([part.service for part in failing[1:]])
+        return (
+            f"{situation.names([first.service])}: {phrase}; {others} {'fails' if len(failing) == 2 else 'fail'} with it"
+        )
+    if address := _shared_address(failing):
+        place = f" at {address}"
+    if all(phrase_of(part.reason, part.status) == phrase for part in failing):
+        return f"{names}{place}: {phrase}"
+    return f"{names} fail{place or ' at the same time'}"
+
+
+def _shared_address(parts: Sequence[AffectedService]) -> str | None:
+    return parts[0].address if all(part.address == parts[0].address for part in parts) else None
+
+
+def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
+    incident, configured = situation.incident, situation.inventory.locations
+    locations = sorted({name for part in failing for name in part.locations})
+    if len(locations) > 1 and set(locations) == set(configured):
+        origin = ", from both locations" if len(locations) == 2 else f", from all {len(locations)} locations"
+    else:
+        origin = f", from {some_of(locations)}" if locations and len(configured) != 1 else ""
+    if incident.reason in PARTIAL_REASONS:
+        return f"{percent(incident.evidence.share)} of probes have failed {situation.since}{origin}."
+    is_partly_up = any(part.healthy_checks or part.healthy_addresses for part in failing)
+    return f"{'Failing' if is_partly_up else 'Down'}{' again' if incident.earlier else ''} {situation.since}{origin}."
+
+
+def _rows(situation: Situation, parts: Sequence[AffectedService]) -> Iterator[ServiceRow]:
+    """Yield a row for each of the first services. The last row names all others, so that their owners find them."""
+    for part in parts[:MAX_ROWS]:
+        yield ServiceRow(situation.names([part.service]), "recovered" if part.state == "recovered" else part.summary)
+    for label, is_recovered in (("Also failing", False), ("Also recovered", True)):
+        if more := [part.service for part in parts[MAX_ROWS:] if (part.state == "recovered") is is_recovered]:
+            yield ServiceRow(label, some_of([situation.inventory.title_of(name) for name in more], limit=100))
+
+
+def _healthy_facts(situation: Situation, part: AffectedService) -> Iterator[Fact]:
+    service = situation.inventory.services.get(part.service)
+    checks = service.checks if service else {}
+    requests = [short_request(checks[name].request or name) if name in checks else name for name in part.healthy_checks]
+    if healthy := [*part.healthy_addresses, *requests]:
+        yield Fact("Still healthy", some_of(healthy))
+
+
+def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[str]:
+    first = failing[0]
+    step = step_of(first.reason, first.status)
+    if situation.incident.cause:
+        yield f"start with {situation.names([first.service])}: {step}"
+    elif len(failing) > 1:
+        address = _shared_address(failing)
+        yield f"check {address}, which they share" if address else "check what these services have in common"
+    else:
+        yield step
+        if first.healthy_addresses:
+            place = first.scope.get("zone") or first.scope.get("router") or "the failing addresses"
+            yield f"take {place} out of the load balancer or DNS meanwhile"
+
+
+def _describe_location(
+    situation: Situation, location: str, failing: Sequence[AffectedService], facts: tuple[Fact, ...]
+) -> Description:
+    names, first = situation.names([part.service for part in failing]), failing[0]
+    others = sorted(set.intersection(*(set(part.healthy_locations) for part in failing)))
+    return Description(
+        subject=f"{names} from {location}",
+        title=f"{location} cannot reach {names}: {phrase_of(first.reason, first.status)}",
+        lead=f"Failing from {location} {situation.since}." + (f" Healthy from {join_names(others)}." if others else ""),
+        services=tuple(part.service for part in failing),
+        rows=tuple(_rows(situation, failing)) if len(failing) > 1 else (),
+        facts=facts,
+        steps=(f"check the network, DNS and firewall rules of {location}",),
+    )

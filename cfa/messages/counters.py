@@ -1,0 +1,73 @@
+"""Describe an incident found in request counts: failures that servers or customers report, or slowness (pure)."""
+
+from cfa.messages.description import Description, Situation, budget_facts, some_of
+from cfa.messages.message import Fact
+from cfa.messages.store import STORE, operations_text, services_in
+from fivenines_core.model.formatting import percent
+from fivenines_core.model.subject import service_of
+
+
+def describe_counters(situation: Situation) -> Description:
+    """Describe failing requests, and say who counted them."""
+    incident, services = situation.incident, services_in(situation.incident)
+    name, where = situation.names(services), _where(situation)
+    is_store, is_masked = services == (STORE,), incident.finding == "masked_by_retries"
+    source = "its servers" if incident.side == "server" else "customers' SDKs"
+    step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
+    return Description(
+        subject=f"{name}{where}",
+        title=f"{name}: {operations_text(incident) if is_store else 'requests'} fail{where}",
+        lead=f"{_counts(situation)} have failed {situation.since}, as counted by {source}.",
+        services=services,
+        facts=(
+            *([Fact("Customers", "their calls succeed after retries")] if is_masked else []),
+            *_worst_facts(situation),
+            *budget_facts(incident),
+        ),
+        steps=(step,),
+    )
+
+
+def describe_slowness(situation: Situation) -> Description:
+    """Describe responses that take longer than their latency objective allows."""
+    incident, services = situation.incident, services_in(situation.incident)
+    name, where = situation.names(services), _where(situation)
+    too_long = "too long" if incident.slow_ms is None else f"over {incident.slow_ms:,g} ms"
+    return Description(
+        subject=f"{name}{where}",
+        title=f"{name}: slow responses{where}",
+        lead=f"{_counts(situation)} have taken {too_long} {situation.since}.",
+        services=services,
+        facts=_worst_facts(situation),
+        steps=("check its load, its dependencies and its last deployment",),
+        recovery="fast again",
+    )
+
+
+def _counts(situation: Situation) -> str:
+    evidence = situation.incident.evidence
+    return f"{evidence.failures:,} of {evidence.attempts:,} requests ({percent(evidence.share)})"
+
+
+def _short_name(table: str) -> str:
+    """Return a route or table without its service: ``/checkout`` for ``shop//checkout``."""
+    return table.partition("/")[2] if service_of(table, "") else table
+
+
+def _where(situation: Situation) -> str:
+    """Name the one route or table, or say that there are several."""
+    scope, tables = situation.incident.scope, situation.incident.blast_radius.tables
+    is_store = services_in(situation.incident) == (STORE,)
+    if "table" in scope:
+        return f" in table {scope['table']}" if is_store else f" on {_short_name(scope['table'])}"
+    if "group" in scope:
+        return f" in the tables of {scope['group']}"
+    return f" {'in several tables' if is_store else 'on several routes'}" if len(tables) > 1 else ""
+
+
+def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
+    """Name the worst routes or tables. The incident lists only the first few dozen, so they are not counted."""
+    tables = situation.incident.blast_radius.tables
+    is_one_service = len(services_in(situation.incident)) == 1
+    names = [(is_one_service and _short_name(table)) or table for table in tables[:3]]
+    return (Fact("Worst", some_of(names)),) if len(tables) > 1 else ()

@@ -1,0 +1,109 @@
+"""Define the description of an incident, and the phrases that all kinds of incident share (pure)."""
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+
+from cfa.incidents.incident import FailureExample, Incident
+from cfa.messages.message import Fact, ServiceRow
+from cfa.messages.text import shorten
+from fivenines_core.model.formatting import budget_percent, duration, join_names, local_time
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.reasons import REASONS, phrase_of
+
+MAX_NAMES = 3
+MAX_NAME_CHARS = 40
+_URL = re.compile(r"(\S+) https?://[^/]+(/.*)?")
+_ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Description:
+    """What there is to say about an open incident.
+
+    ``subject`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
+    relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``
+    is the word for its end, as in "back after 3 min".
+    """
+
+    subject: str
+    title: str
+    lead: str
+    services: tuple[str, ...] = ()
+    rows: tuple[ServiceRow, ...] = ()
+    facts: tuple[Fact, ...] = ()
+    steps: tuple[str, ...]
+    recovery: str = "back"
+
+
+@dataclass(frozen=True, slots=True)
+class Situation:
+    """An incident at the time ``at``, and the inventory that has its services' titles and the time zone."""
+
+    incident: Incident
+    inventory: Inventory
+    at: float
+
+    def time(self, at: float) -> str:
+        """Format a time in the reader's time zone, with its date unless that is today."""
+        return local_time(at, self.inventory.time_zone, self.at)
+
+    @property
+    def since(self) -> str:
+        """The start and the duration so far: ``since 01:52:14 UTC (31 s)``."""
+        began = self.incident.first_failure_at
+        return f"since {self.time(began)} ({duration(self.at - began)})"
+
+    def names(self, services: Sequence[str]) -> str:
+        """List services by their titles, or count them if that would be long."""
+        titles = [shorten(self.inventory.title_of(name), MAX_NAME_CHARS) for name in services]
+        is_short = len(titles) == 1 or (len(titles) <= MAX_NAMES and len(join_names(titles)) <= MAX_NAME_CHARS)
+        return join_names(titles) if is_short else f"{len(titles)} services"
+
+
+def some_of(names: Sequence[str], limit: int = MAX_NAMES) -> str:
+    """List the first few names and count the rest: ``a, b and 4 more``."""
+    return join_names(names if len(names) <= limit else [*names[: limit - 1], f"{len(names) - limit + 1} more"])
+
+
+def short_request(request: str) -> str:
+    """Drop the host from an HTTP request: ``POST /orders``. Other requests stay as they are."""
+    url = _URL.fullmatch(request)
+    return f"{url[1]} {url[2] or '/'}" if url else request
+
+
+def on_request(failures: Collection[FailureExample]) -> str:
+    """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
+    requests = {failure.asked or failure.endpoint for failure in failures}
+    if len(requests) != 1:
+        return f" on {len(requests)} checks" if requests else ""
+    return f" on {shorten(short_request(min(requests)), MAX_NAME_CHARS)}"
+
+
+def example_of(reason: str, examples: Collection[FailureExample]) -> FailureExample | None:
+    """Return the first example that failed for this reason."""
+    return next((example for example in examples if example.reason == reason), None)
+
+
+def failure_phrase(reason: str, examples: Collection[FailureExample]) -> str:
+    """Say how requests failed, with the HTTP status of an example if the reason needs one."""
+    example = example_of(reason, examples)
+    return phrase_of(reason, example.status if example else None)
+
+
+def response_facts(example: FailureExample | None) -> Iterator[Fact]:
+    """Yield why a response was wrong, unless the reason says it all, and the start of its body."""
+    if example is None:
+        return
+    reason = REASONS.get(example.reason)
+    if example.detail and (reason is None or reason.has_detail or (example.status or 400) < 400):
+        yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
+    if example.body:
+        yield Fact("Response", example.body, is_quote=True)
+
+
+def budget_facts(incident: Incident) -> Iterator[Fact]:
+    """Yield what the incident has cost. Of several services, each has its own budget."""
+    if burned := incident.evidence.budget_burned:
+        bound = "up to " if len(incident.affected) > 1 and burned >= 0.001 else ""
+        yield Fact("Error budget", f"this incident used {bound}{budget_percent(burned)} of 30 days' allowance")

@@ -1,0 +1,53 @@
+"""Say how an incident ended. Only an end that was measured is called a recovery (pure)."""
+
+from typing import NamedTuple
+
+from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.messages.description import Description, Situation
+from fivenines_core.model.formatting import duration
+
+_MEASURED = frozenset(
+    {
+        *("recovered", "quiet", "blip", "certificate_renewed", "replica_fresh_again"),
+        *("canaries_heard_again", "canaries_accepted_again"),
+        *("destination_works_again", "task_works_again", "fire_drill_in_time"),
+    }
+)
+"""The reasons for closing an incident that show that the problem is gone."""
+_UNMEASURED = {
+    NO_LONGER_WATCHED: "no longer monitored",
+    "destination_removed": "no longer configured",
+    "attempts_vanished": "no longer receives requests",
+    "judgement_state_lost": "closed by a restart of fivenines",
+}
+
+
+class Ending(NamedTuple):
+    """The title and first paragraph of a closed incident, and what is left to do."""
+
+    title: str
+    lead: str
+    steps: tuple[str, ...] = ()
+
+
+def describe_ending(situation: Situation, description: Description) -> Ending:
+    """Describe the end of a closed incident."""
+    incident, subject = situation.incident, description.subject
+    began, ended = situation.time(incident.first_failure_at), situation.time(incident.ended_at or situation.at)
+    lasted = duration(incident.duration_seconds or 0.0)
+    if incident.folded_into:
+        lead = f"This is not over. It began at {began} and goes on as part of a wider incident."
+        return Ending(f"{subject}: now part of a wider incident", lead, ("follow the wider incident",))
+    if incident.closed_reason == "witnesses_recused":
+        return Ending(f"{subject}: false alarm", "The canaries that reported it were faulty themselves.")
+    if incident.is_test:
+        return Ending(f"{subject} has ended", "Nothing was wrong.")
+    if incident.closed_reason == "learned_late":
+        lead = f"From {began} to {ended}. The results arrived only after it had recovered."
+        return Ending(f"{subject} {'were' if len(incident.affected) > 1 else 'was'} down for {lasted}", lead)
+    if incident.closed_reason in _MEASURED:
+        return Ending(f"{subject}: {description.recovery} after {lasted}", f"It lasted from {began} to {ended}.")
+    by = next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
+    how = f"closed by {by}" if by else _UNMEASURED.get(incident.closed_reason or "", "closed")
+    lead = f"It began at {began}. Recovery was not confirmed."
+    return Ending(f"{subject}: {how} after {lasted}", lead, ("check that it works",))

@@ -1,0 +1,91 @@
+"""Describe incidents about the monitoring itself, and test pages (pure)."""
+
+from cfa.incidents.incident import Incident
+from cfa.messages.description import Description, Situation, some_of
+from cfa.messages.message import Fact
+from cfa.messages.text import shorten
+from fivenines_core.wire.own_faults import OWN_FAULTS
+
+MAX_LISTED = 5
+
+
+def describe_silence(situation: Situation) -> Description:
+    """Describe a time in which no canary reports."""
+    return Description(
+        subject="monitoring",
+        title="monitoring is down: no canary reports",
+        lead=f"No probe results {situation.since}. An outage could go unnoticed.",
+        steps=(
+            "check that the canaries and the collector run, and the collector's disk",
+            "check your services by hand",
+        ),
+    )
+
+
+def describe_rejection(situation: Situation) -> Description:
+    """Describe endpoints that the canaries cannot probe. Each example names an endpoint and the reason."""
+    incident = situation.incident
+    examples = [example for example in incident.examples if example.reason in OWN_FAULTS]
+    names = some_of([example.endpoint for example in examples] or [incident.scope.get("endpoint", "some endpoints")])
+    causes = list(dict.fromkeys(OWN_FAULTS[example.reason] for example in examples))
+    return Description(
+        subject=f"monitoring of {names}",
+        title=f"monitoring of {names} has stopped",
+        lead=f"No usable probe results {situation.since}. An outage could go unnoticed.",
+        facts=tuple(Fact("Cause", cause) for cause in causes[:MAX_LISTED]),
+        steps=("fix that on the canary hosts" if causes else "check the canaries' keys, clocks and network",),
+    )
+
+
+def describe_destination(situation: Situation) -> Description:
+    """Describe a destination that accepts no pages."""
+    name = situation.incident.scope["destination"]
+    return Description(
+        subject=f"delivery to {name}",
+        title=f"pages cannot be delivered to {name}",
+        lead=f"A page has been waiting {situation.since}. Delivery is being retried.",
+        facts=_error_facts(situation.incident),
+        steps=(f"check the address and credentials of {name}", "look for open incidents that nobody has seen"),
+    )
+
+
+def describe_late_test(situation: Situation) -> Description:
+    """Describe a destination that did not accept a test page in time."""
+    incident, name = situation.incident, situation.incident.scope["fire_drill"]
+    return Description(
+        subject=f"delivery to {name}",
+        title=f"a test page did not reach {name} in time",
+        lead=f"It was sent at {situation.time(incident.first_failure_at)}. A real page could be just as late.",
+        facts=_error_facts(incident),
+        steps=(f"check {name}, then run: fivenines drill page",),
+        recovery="on time again",
+    )
+
+
+def describe_task(situation: Situation) -> Description:
+    """Describe a background task of the alarm engine that fails."""
+    name = shorten(situation.incident.scope["task"], 40)
+    return Description(
+        subject=f"background task {name}",
+        title=f"fivenines: background task {name} failed",
+        lead=f"It failed at {situation.time(situation.incident.first_failure_at)} and restarts by itself.",
+        facts=_error_facts(situation.incident),
+        steps=("read the error in the log of fivenines, and report it",),
+        recovery="stable again",
+    )
+
+
+def describe_test(situation: Situation) -> Description:
+    """Describe a test page."""
+    by = next((f" by {entry.by}" for entry in situation.incident.timeline[:1] if entry.by), "")
+    return Description(
+        subject="test page",
+        title="nothing is wrong; this only tests that pages reach you",
+        lead=f"Started{by} at {situation.time(situation.incident.first_failure_at)}.",
+        steps=("acknowledge it like a real page, or let it end by itself",),
+        recovery="ended",
+    )
+
+
+def _error_facts(incident: Incident) -> tuple[Fact, ...]:
+    return tuple(Fact("Error", example.detail, is_quote=True) for example in incident.examples[:1] if example.detail)

@@ -1,0 +1,48 @@
+"""Describe incidents in which no request fails yet: certificates, stale replicas and a stalled archive (pure)."""
+
+from cfa.messages.description import Description, Situation, some_of
+from cfa.messages.message import Fact
+from cfa.messages.store import STORE, place_of, services_in
+from fivenines_core.model.reasons import REASONS
+
+MAX_LISTED = 5
+
+
+def describe_certificates(situation: Situation) -> Description:
+    """Describe certificates that expire soon. Each example names a check and the certificate's end."""
+    incident, reason = situation.incident, REASONS["certificate_expires_soon"]
+    name = situation.names(incident.blast_radius.tables)
+    return Description(
+        subject=f"certificate of {name}",
+        title=f"{name}: {reason.phrase}",
+        lead=f"Still valid, so requests succeed. First seen at {situation.time(incident.first_failure_at)}.",
+        services=incident.blast_radius.tables,
+        facts=tuple(Fact(f"Check {e.endpoint}", e.detail) for e in incident.examples[:MAX_LISTED] if e.detail),
+        steps=(f"{reason.step}, and reload the servers",),
+        recovery="no more warnings",
+    )
+
+
+def describe_replicas(situation: Situation) -> Description:
+    """Describe global tables that miss another region's writes. Each example names a table and those regions."""
+    incident, services = situation.incident, services_in(situation.incident)
+    sources = some_of(sorted({example.detail or "" for example in incident.examples} - {""}) or ["another region"])
+    return Description(
+        subject=f"replication to {situation.names(services)}",
+        title=f"{situation.names(services)}: no recent writes from {sources}",
+        lead=f"Stale {situation.since}. Requests here succeed, but may read old data.",
+        services=services,
+        steps=(REASONS["replica_stale"].step,),
+    )
+
+
+def describe_archive(situation: Situation) -> Description:
+    """Describe storage nodes whose write-ahead log is not archived. The servers' detail says how full the log is."""
+    incident, where = situation.incident, place_of(situation.incident.scope).where
+    return Description(
+        subject=f"log archiving {where}",
+        title=f"{STORE}: the write-ahead log is not archived {where}",
+        lead=f"Stalled {situation.since}. Recent writes have no backup.",
+        facts=(Fact("Log space", incident.servers.detail),) if incident.servers.detail else (),
+        steps=("check the archive's storage, credentials and network", "check the nodes' free disk space"),
+    )

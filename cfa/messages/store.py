@@ -1,0 +1,131 @@
+"""Describe an incident that probes of DynamoDB or of the bundled store found (pure)."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from cfa.incidents.incident import Incident
+from cfa.messages.description import Description, Situation, budget_facts, example_of, failure_phrase, response_facts
+from cfa.messages.message import Fact
+from fivenines_core.model.formatting import percent
+from fivenines_core.model.reasons import step_of
+from fivenines_core.model.subject import service_of
+
+STORE = "store"
+
+
+class Place(NamedTuple):
+    """The wording for a scope that has all of ``keys``. The texts are templates for the scope's values."""
+
+    keys: str
+    where: str
+    steps: tuple[str, ...]
+
+
+_OBSERVERS = ("observer", "observer_zone")
+PLACES = (
+    Place("observer", "only from canary {observer}", ("check the network, clock and load of {observer}",)),
+    Place("observer_zone", "only from {observer_zone}", ("check the network and resolver of {observer_zone}",)),
+    Place("version", "on version {version}", ("roll back version {version}, or stop its deployment",)),
+    Place(
+        "from node",
+        "between {from} and {node}",
+        ("check the network between {from} and {node}", "move leaders away from {node} meanwhile"),
+    ),
+    Place("node", "on storage node {node}", ("take {node} out of service", "check its disk and its log")),
+    Place("router", "on server {router}", ("take {router} out of the load balancer or DNS", "check its log")),
+    Place(
+        "table partition",
+        "in partition {partition} of table {table}",
+        ("check the partition's leader and replicas", "look for a hot key, which needs a split"),
+    ),
+    Place("table", "in table {table}", ("check the table's capacity and recent changes", "notify its owners")),
+    Place(
+        "zone endpoint",
+        "at endpoint {endpoint} in {zone}",
+        ("take {endpoint} in {zone} out of DNS", "check the listeners and certificates in {zone}"),
+    ),
+    Place(
+        "endpoint",
+        "at endpoint {endpoint}",
+        ("send customers to another endpoint", "check the endpoint's DNS, certificate and load balancer"),
+    ),
+    Place("zone", "in zone {zone}", ("shift traffic away from {zone}", "check its power, network and deployments")),
+    Place("operation", "for operation {operation}", ("check what was deployed for this operation",)),
+    Place("service", "", ("check the provider's status page and your recent changes",)),
+    Place(
+        "region",
+        "across region {region}",
+        ("stop deployments, then check what all zones share", "start with DNS, certificates and authentication"),
+    ),
+    Place("", "", ("find what the failed requests have in common",)),
+)
+"""Most specific first."""
+
+_SERVERS = {"silent": "not responding", "bad": "report errors too", "ok": "report no errors"}
+
+
+def place_of(scope: dict[str, str]) -> Place:
+    """Return the wording for a scope, with its values filled in."""
+    place = next(place for place in PLACES if set(place.keys.split()) <= scope.keys())
+    return Place(place.keys, place.where.format_map(scope), tuple(step.format_map(scope) for step in place.steps))
+
+
+def services_in(incident: Incident) -> tuple[str, ...]:
+    """Return the services whose tables an incident is about. Tables of no service belong to the bundled store."""
+    if "service" in incident.scope:
+        return (incident.scope["service"],)
+    tables = incident.blast_radius.tables or (incident.scope.get("table", ""),)
+    return tuple(sorted({service_of(table, "") or STORE for table in tables}))
+
+
+def operations_text(incident: Incident) -> str:
+    """Return ``reads``, ``writes`` or both."""
+    return " and ".join(f"{operation}s" for operation in incident.operations) or "requests"
+
+
+def describe_store(situation: Situation) -> Description:
+    """Describe where which operations fail, and what the servers' own metrics show."""
+    incident, place = situation.incident, place_of(situation.incident.scope)
+    services, reason = services_in(incident), incident.main_reason
+    name, where, operations = situation.names(services), f" {place.where}".rstrip(), operations_text(incident)
+    phrase = failure_phrase(reason, incident.examples)
+    if place.keys == "zone" and incident.servers.verdict == "silent" and services == (STORE,):
+        problem = f"zone {incident.scope['zone']} is down; {operations} fail there"
+    elif incident.finding == "correctness":
+        problem = f"wrong data{where} ({phrase})"
+    else:
+        problem = f"{operations} fail{where}" + (f" ({phrase})" if phrase else "")
+    needs_own_step = incident.finding == "correctness" or reason.startswith(("dns_", "certificate_", "tls_"))
+    return Description(
+        subject=f"{name}{where.replace(' only ', ' ')}",
+        title=f"{name}: {problem}",
+        lead=_lead(situation, place),
+        services=services,
+        facts=(
+            *response_facts(example_of(reason, incident.examples)),
+            *(_server_facts(incident) if services == (STORE,) else ()),
+            *(() if place.keys in _OBSERVERS else budget_facts(incident)),
+        ),
+        steps=(*([step_of(reason)] if needs_own_step and place.keys not in _OBSERVERS else []), *place.steps),
+    )
+
+
+def _lead(situation: Situation, place: Place) -> str:
+    incident = situation.incident
+    failed, extent = incident.evidence.share, incident.blast_radius.share_of_region
+    start = f"Failing{' again' if incident.earlier else ''} {situation.since}"
+    if not incident.evidence.attempts:
+        return f"{start}."
+    connections = {"fresh": " on new connections", "pooled": " on reused connections"}.get(
+        incident.connection or "", ""
+    )
+    if not place.where or not 0 < extent < 1 or place.keys in _OBSERVERS:
+        return f"{start}: {percent(failed)} of these probes{connections}."
+    return f"{start}: {percent(failed)} of these probes{connections}, {percent(failed * extent)} of all."
+
+
+def _server_facts(incident: Incident) -> Iterator[Fact]:
+    """Yield what the servers' own metrics show, if they were scraped."""
+    if state := _SERVERS.get(incident.servers.verdict):
+        is_blocked = incident.finding == "never_arrived" and incident.servers.verdict == "ok"
+        yield Fact("Servers", "up, but requests do not reach them" if is_blocked else state)

@@ -1,0 +1,158 @@
+"""The catalogue of reasons why a probe can fail: each one's outcome, phrase and first step (pure).
+
+``docs/reference/reasons.md`` is generated from it.
+"""
+
+from collections.abc import Container
+from types import MappingProxyType
+from typing import NamedTuple
+
+from fivenines_core.wire.observation import Outcome
+
+
+class Reason(NamedTuple):
+    """One reason code.
+
+    ``phrase`` says what happened, and ``step`` what to do first. ``setting`` names what to change if the check is wrong
+    rather than the service. ``has_detail`` is true if a failure's detail adds something that people need.
+    """
+
+    outcome: Outcome
+    phrase: str
+    step: str
+    setting: str = ""
+    has_detail: bool = False
+
+
+_UNREACHABLE, _TIMEOUT, _FAULT = Outcome.UNREACHABLE, Outcome.TIMEOUT, Outcome.SERVER_FAULT
+_CHECK_LOG = "check its log and its last deployment"
+_CHECK_RECORDS = "check the name's DNS records"
+_CHECK_NAME_SERVERS = "check the domain's name servers"
+_CHECK_DATA = "check its last deployment and its data"
+_CHECK_BACKENDS = "check the servers behind the proxy"
+_CHECK_LOAD = "check for overload, or a load balancer without healthy servers"
+_CHECK_ONE_SERVER = "check the server that rejects it; others accept it"
+_PROTECT_DATA = "stop deployments and repairs, then compare the replicas"
+
+
+def _wrong(phrase: str, step: str, setting: str = "") -> Reason:
+    return Reason(Outcome.WRONG_ANSWER, phrase, step, setting, has_detail=True)
+
+
+NETWORK_REASONS = {
+    "no_network": Reason(_UNREACHABLE, "the canary has no network", "check the canary host's interfaces and routes"),
+    "dns_empty": Reason(_UNREACHABLE, "DNS name has no address", _CHECK_RECORDS),
+    "dns_nxdomain": Reason(_UNREACHABLE, "DNS name does not exist", _CHECK_RECORDS, "the host name"),
+    "dns_servfail": Reason(_UNREACHABLE, "DNS server failure", _CHECK_NAME_SERVERS),
+    "dns_refused": Reason(_UNREACHABLE, "DNS query refused", _CHECK_NAME_SERVERS, "canary.resolver"),
+    "dns_malformed": Reason(_UNREACHABLE, "invalid DNS response", _CHECK_NAME_SERVERS, "canary.resolver"),
+    "dns_unreachable": Reason(_UNREACHABLE, "DNS server unreachable", "check the canary's network and resolver"),
+    "dns_timeout": Reason(_TIMEOUT, "DNS timeout", "check the name servers and the canary's resolver"),
+    "connect_refused": Reason(_UNREACHABLE, "connection refused", "check that it is running and listening", "the port"),
+    "connect_unreachable": Reason(_UNREACHABLE, "no route to host", "check that the host is up, then routes and IPv6"),
+    "connect_failed": Reason(_UNREACHABLE, "connection failed", "check the host and the network", has_detail=True),
+    "connect_timeout": Reason(
+        _TIMEOUT, "connection timeout", "check that the host is up, then firewalls", "the address and port"
+    ),
+    "connection_reset": Reason(
+        _UNREACHABLE, "connection reset", "check its log for crashes and restarts", "http:// or https://"
+    ),
+    "connection_closed": Reason(_UNREACHABLE, "connection closed early", "check its log for crashes and restarts"),
+    "certificate_expired": Reason(_UNREACHABLE, "certificate expired", "renew the certificate"),
+    "certificate_not_yet_valid": Reason(
+        _UNREACHABLE, "certificate not yet valid", "check the certificate's dates and the canary's clock"
+    ),
+    "certificate_unknown_ca": Reason(
+        _UNREACHABLE, "certificate not trusted", "make the server send its full certificate chain", "ca_file"
+    ),
+    "certificate_wrong_host": Reason(
+        _UNREACHABLE, "certificate is for another name", "check which certificate it presents", "the host name"
+    ),
+    "certificate_other": Reason(_UNREACHABLE, "invalid certificate", "check the certificate", has_detail=True),
+    "tls_error": Reason(
+        _UNREACHABLE, "TLS handshake failed", "check its TLS settings", "http:// or https://", has_detail=True
+    ),
+    "deadline": Reason(_TIMEOUT, "timeout", "check its load and its dependencies", "within (deadline_seconds)"),
+}
+"""The service was not reached, or did not respond."""
+
+CHECK_REASONS = {
+    "unexpected_status": Reason(_FAULT, "unexpected HTTP status", _CHECK_LOG, "expect (expect_status)"),
+    "malformed_http": Reason(_FAULT, "invalid HTTP response", "check what listens on that port", "the port"),
+    "header_mismatch": _wrong("unexpected header", _CHECK_DATA, "expect_headers"),
+    "json_mismatch": _wrong("unexpected JSON", _CHECK_DATA, "expect (expect_json)"),
+    "body_mismatch": _wrong("unexpected content", _CHECK_DATA, "expect (expect_body)"),
+    "body_too_large": _wrong("response too large", _CHECK_DATA, "the URL: at most 1 MiB is read"),
+    "answer_mismatch": _wrong("unexpected response", _CHECK_LOG, "expect"),
+    "dns_wrong_rcode": _wrong("unexpected DNS response code", _CHECK_RECORDS, "expect_rcode"),
+    "dns_wrong_answers": _wrong("unexpected DNS records", _CHECK_RECORDS, "expect (expect_answers)"),
+    "dns_too_few_answers": _wrong("too few DNS records", _CHECK_RECORDS, "min_answers"),
+    "check_failed": Reason(_FAULT, "check failed", _CHECK_LOG, has_detail=True),
+    "check_raised": Reason(
+        _FAULT, "check raised an exception", "check the service, then the check's code and packages", has_detail=True
+    ),
+    "certificate_expires_soon": Reason(Outcome.SUCCESS, "certificate expires soon", "renew the certificate"),
+}
+"""A check's response was not as expected."""
+
+STORE_REASONS = {
+    "http_500": Reason(_FAULT, "HTTP 500", _CHECK_LOG),
+    "http_502": Reason(_FAULT, "HTTP 502", _CHECK_BACKENDS),
+    "http_503": Reason(_FAULT, "HTTP 503", _CHECK_LOAD),
+    "http_504": Reason(_FAULT, "HTTP 504", _CHECK_BACKENDS),
+    "http_5xx": Reason(_FAULT, "HTTP 5xx", _CHECK_LOG),
+    "http_unexpected": Reason(_FAULT, "unexpected HTTP status", "check proxies in front of it"),
+    "unexpected_4xx": Reason(_FAULT, "valid request rejected", _CHECK_LOG, has_detail=True),
+    # These count against the store only if it accepts the same access key in other attempts.
+    "key_expired": Reason(_FAULT, "access key rejected as expired", _CHECK_ONE_SERVER),
+    "key_refused": Reason(_FAULT, "access key rejected", _CHECK_ONE_SERVER),
+    "clock_refused": Reason(_FAULT, "request time rejected", _CHECK_ONE_SERVER),
+    "permission_missing": Reason(_FAULT, "access denied", _CHECK_ONE_SERVER),
+    "table_missing": Reason(_FAULT, "table not found", "check whether the canary's table was deleted"),
+    "table_not_active": Reason(_FAULT, "table not active", "check the table's status"),
+    # A canary stays far below its table's throughput, so unprocessed keys are the store's fault.
+    "unprocessed_keys": Reason(_FAULT, "batch incomplete", "check the table's capacity"),
+    "throttled": Reason(Outcome.THROTTLED, "throttled", "raise the table's throughput, or probe less often"),
+    "stale_read": _wrong("stale read", _PROTECT_DATA),
+    "lost_write": _wrong("acknowledged write lost", _PROTECT_DATA),
+    "resurrected_delete": _wrong("deleted item is back", _PROTECT_DATA),
+    "wrong_value": _wrong("wrong value", _PROTECT_DATA),
+    "crc_mismatch": _wrong("wrong checksum", "check proxies and the network in front of it"),
+    "malformed_answer": _wrong("unreadable response", _CHECK_LOG),
+    "duplicate": _wrong("duplicate item", _PROTECT_DATA),
+    "wrong_order": _wrong("items out of order", _PROTECT_DATA),
+    "torn_transaction": _wrong("half-applied transaction", _PROTECT_DATA),
+    "replica_stale": Reason(
+        Outcome.SUCCESS, "replica is stale", "check the other region and its canaries, then replication"
+    ),
+}
+"""DynamoDB or the bundled store responded with an error, or wrongly."""
+
+REASONS = MappingProxyType(NETWORK_REASONS | CHECK_REASONS | STORE_REASONS)
+
+STATUS_STEPS: tuple[tuple[Container[int], str], ...] = (
+    (range(300, 400), "check for a changed route, or a login page in front of it"),
+    ((401, 403), "check the check's credentials and the access rules"),
+    ((404, 405, 410), "check for a changed route in the service or its proxy"),
+    ((429,), "check for a traffic surge or a lowered rate limit"),
+    ((502, 504), _CHECK_BACKENDS),
+    ((503,), _CHECK_LOAD),
+)
+"""The first step for an unexpected HTTP status (RFC 9110 §15, RFC 6585 §4)."""
+
+_NAMED_BY_STATUS = ("unexpected_status", "http_5xx", "http_unexpected")
+
+
+def phrase_of(reason: str, status: int | None = None) -> str:
+    """Say what happened, such as ``connection refused`` or ``HTTP 500``. A newer canary's reason is spelled out."""
+    if status is not None and reason in _NAMED_BY_STATUS:
+        return f"HTTP {status}"
+    return REASONS[reason].phrase if reason in REASONS else reason.replace("_", " ")
+
+
+def step_of(reason: str, status: int | None = None) -> str:
+    """Say what to do first."""
+    general = REASONS[reason].step if reason in REASONS else _CHECK_LOG
+    if status is None or reason != "unexpected_status":
+        return general
+    return next((step for statuses, step in STATUS_STEPS if status in statuses), general)
