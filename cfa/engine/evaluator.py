@@ -14,7 +14,7 @@ in the same order therefore give the same events with the same incident ids, and
 pages nobody twice.
 """
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from math import ceil
 from typing import Self
 
@@ -85,7 +85,19 @@ class Evaluator(EvaluatorState):
             *self._evaluate_checks(entry),
             *self._run_simple_detectors(),
         ]
-        return self.triage.process_events([*early_events, *events, *self._resolve_removed()], self.at)
+        return self._triage([*early_events, *events, *self._resolve_removed()], self.at)
+
+    def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
+        """Apply mutes to the detectors' events, and add reminders and the pages that a mute has held back."""
+        processed = self.triage.process_events(events, at)
+        return [*processed[: len(events)], *self._with_current_details(processed[len(events) :])]
+
+    def _with_current_details(self, events: list[IncidentEvent]) -> list[IncidentEvent]:
+        """Update the incidents in messages that no detector caused: its latest event may be hours old."""
+        if not any(event.notify for event in events):
+            return events
+        current = {incident.id: incident for incident in self.incidents()}
+        return [replace(event, incident=current.get(event.incident.id, event.incident)) for event in events]
 
     def _advance_clock(self, received_at: float) -> None:
         """Move the clock to an entry's time.
@@ -127,7 +139,7 @@ class Evaluator(EvaluatorState):
         Stale data turns the state into INSUFFICIENT_DATA. That state alone is never an incident.
         """
         at = max(at, self.at)
-        return self.triage.process_events(
+        return self._triage(
             [*self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS), *self._update_blindness(at)], at
         )
 
@@ -145,7 +157,7 @@ class Evaluator(EvaluatorState):
         if action.kind == "resolve":
             self.triage.record_manual_close(action, self.at)
             closed = self._resolve(action.subject)
-        return [*self.triage.apply_action(action, self.at), *self.triage.process_events(closed, self.at)]
+        return [*self._with_current_details(self.triage.apply_action(action, self.at)), *self._triage(closed, self.at)]
 
     def _resolve(self, incident_id: str, reason: str = RESOLVED) -> list[IncidentEvent]:
         """Close an incident that an operator resolved, or whose service or endpoint is no longer configured."""

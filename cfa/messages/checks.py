@@ -6,7 +6,6 @@ from cfa.incidents.incident import AffectedService, Incident
 from cfa.messages.description import (
     Description,
     Situation,
-    budget_facts,
     example_of,
     failure_phrase,
     on_request,
@@ -38,7 +37,8 @@ def describe_checks(situation: Situation) -> Description:
         lead=_lead(situation, failing),
         services=tuple(names),
         rows=tuple(_rows(situation, parts)) if len(parts) > 1 else (),
-        facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ()), *budget_facts(incident)),
+        facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
+        spends_budget=True,
         steps=tuple(_steps(situation, failing)),
     )
 

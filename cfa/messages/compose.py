@@ -5,12 +5,12 @@ from dataclasses import replace
 
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import REMINDER, Notification
-from cfa.messages.description import Description, Situation, budget_facts
+from cfa.messages.description import Description, Situation
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.text import printable, shorten
 from cfa.messages.titles import describe
-from fivenines_core.model.formatting import duration
+from fivenines_core.model.formatting import budget_percent, duration
 
 MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length."""
@@ -69,7 +69,7 @@ def _open_message(situation: Situation, description: Description, context: Messa
         runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
     )
     owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
-    facts = [*_note_facts(incident, situation.at), *description.facts, *owners]
+    facts = [*_note_facts(incident, situation.at), *description.facts, *_cost_facts(incident, description), *owners]
     return _with_facts(message, facts, Fact("Next", description.steps[0]))
 
 
@@ -84,13 +84,31 @@ def _closing_message(situation: Situation, description: Description, context: Me
         link=Link("Details", context.incident_url(incident.folded_into or incident.id)),
         is_all_clear=not ending.steps,
     )
+    problem = description.title.removeprefix(f"{description.subject}: ")
     facts = [
         *_note_facts(incident, situation.at),
-        *(Fact("Note", part.note) for part in incident.affected[:3] if part.note),
-        *([Fact("Was", description.title)] if incident.evidence.failures and not message.services else []),
-        *(budget_facts(incident) if any(fact.label == "Error budget" for fact in description.facts) else ()),
+        *([Fact("Problem", problem)] if incident.evidence.failures and not message.services else []),
+        *_cost_facts(incident, description),
+        *_remark_facts(situation),
     ]
     return _with_facts(message, facts, *(Fact("Next", step) for step in ending.steps))
+
+
+def _cost_facts(incident: Incident, description: Description) -> Iterator[Fact]:
+    """Yield what the incident has cost. Of several services, each has its own budget."""
+    if description.spends_budget and (burned := incident.evidence.budget_burned):
+        cost = budget_percent(burned)
+        label = "Cost so far" if incident.state == "open" else "Cost"
+        whose = "the" if len(incident.affected) < 2 else "the worst service's"
+        yield Fact(label, f"{cost} of {whose} 30-day error budget")
+
+
+def _remark_facts(situation: Situation) -> Iterator[Fact]:
+    """Yield each remark of the detector once, with the services that it is about unless it is about all."""
+    parts = situation.incident.affected
+    for note in dict.fromkeys(part.note for part in parts if part.note):
+        services = [part.service for part in parts if part.note == note]
+        yield Fact("Note" if len(services) == len(parts) else f"Note on {situation.names(services)}", note)
 
 
 def _duration_rows(situation: Situation) -> Iterator[ServiceRow]:

@@ -1,6 +1,6 @@
 """Describe an incident found in request counts: failures that servers or customers report, or slowness (pure)."""
 
-from cfa.messages.description import Description, Situation, budget_facts, some_of
+from cfa.messages.description import Description, Situation, some_of
 from cfa.messages.message import Fact
 from cfa.messages.store import STORE, operations_text, services_in
 from fivenines_core.model.formatting import percent
@@ -22,8 +22,8 @@ def describe_counters(situation: Situation) -> Description:
         facts=(
             *([Fact("Customers", "their calls succeed after retries")] if is_masked else []),
             *_worst_facts(situation),
-            *budget_facts(incident),
         ),
+        spends_budget=True,
         steps=(step,),
     )
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from cfa.incidents.incident import FailureExample, Incident
 from cfa.messages.message import Fact, ServiceRow
 from cfa.messages.text import shorten
-from fivenines_core.model.formatting import budget_percent, duration, join_names, local_time
+from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import REASONS, phrase_of
 
@@ -23,7 +23,7 @@ class Description:
 
     ``subject`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
     relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``
-    is the word for its end, as in "back after 3 min".
+    is the word for its end, as in "back after 3 min". ``spends_budget`` is true if it costs error budget.
     """
 
     subject: str
@@ -34,6 +34,7 @@ class Description:
     facts: tuple[Fact, ...] = ()
     steps: tuple[str, ...]
     recovery: str = "back"
+    spends_budget: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,10 +101,3 @@ def response_facts(example: FailureExample | None) -> Iterator[Fact]:
         yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
     if example.body:
         yield Fact("Response", example.body, is_quote=True)
-
-
-def budget_facts(incident: Incident) -> Iterator[Fact]:
-    """Yield what the incident has cost. Of several services, each has its own budget."""
-    if burned := incident.evidence.budget_burned:
-        bound = "up to " if len(incident.affected) > 1 and burned >= 0.001 else ""
-        yield Fact("Error budget", f"this incident used {bound}{budget_percent(burned)} of 30 days' allowance")

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from cfa.incidents.incident import Incident
-from cfa.messages.description import Description, Situation, budget_facts, example_of, failure_phrase, response_facts
+from cfa.messages.description import Description, Situation, example_of, failure_phrase, response_facts
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.reasons import step_of
@@ -104,8 +104,8 @@ def describe_store(situation: Situation) -> Description:
         facts=(
             *response_facts(example_of(reason, incident.examples)),
             *(_server_facts(incident) if services == (STORE,) else ()),
-            *(() if place.keys in _OBSERVERS else budget_facts(incident)),
         ),
+        spends_budget=place.keys not in _OBSERVERS,
         steps=(*([step_of(reason)] if needs_own_step and place.keys not in _OBSERVERS else []), *place.steps),
     )
 
@@ -119,9 +119,9 @@ def _lead(situation: Situation, place: Place) -> str:
     connections = {"fresh": " on new connections", "pooled": " on reused connections"}.get(
         incident.connection or "", ""
     )
-    if not place.where or not 0 < extent < 1 or place.keys in _OBSERVERS:
-        return f"{start}: {percent(failed)} of these probes{connections}."
-    return f"{start}: {percent(failed)} of these probes{connections}, {percent(failed * extent)} of all."
+    is_part = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS
+    overall = f", or {percent(round(failed * extent, 2) or failed * extent)} of all probes" if is_part else ""
+    return f"{start}: {percent(failed)} of probes{' there' if place.where else ''}{connections}{overall}."
 
 
 def _server_facts(incident: Incident) -> Iterator[Fact]:

@@ -183,7 +183,8 @@ class RollingWindows:
         buckets = np.arange(starts.start // finest.seconds, starts.stop // finest.seconds)
         counts = self._rings[0][:, nodes].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
         counts[(buckets > now) | (buckets <= now - finest.slots)] = 0
-        return np.maximum(counts.reshape(len(starts), -1, KINDS).sum(axis=1), 0)
+        steps: Counts = np.maximum(counts.reshape(len(starts), -1, KINDS).sum(axis=1), 0)
+        return steps
 
     def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
         """Return when a scope began to fail, if results that arrived late show that this was before ``at``.

@@ -151,7 +151,7 @@ def test_it_is_marked_everywhere() -> None:
         MessageContext(""),
     )
     assert text.startswith("TEST PAGE region local")
-    assert test.summary.startswith("TEST, nobody is hurt")
+    assert test.summary.startswith("TEST, nothing is wrong")
     assert (labels["alertname"], labels["test"], labels["severity"]) == ("FireDrill", "true", "page")
     assert test.id.startswith("t-")
 

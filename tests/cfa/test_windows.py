@@ -116,3 +116,11 @@ def test_state_round_trip() -> None:
     for each in (windows, copy):
         each.advance(START + 1_000)
     assert (windows.sums == copy.sums).all()
+
+
+def test_a_status_request_before_the_first_result_does_not_hide_results_with_earlier_times() -> None:
+    windows = RollingWindows()
+    windows.advance(2_000_000_000.0)
+    windows.advance(1_000_000_000.0)
+    windows.add(1_000_000_000.0, np.ones((1, 2, 3), np.int64))
+    assert windows.sums[:, 0].min() == 1

@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from canary.client.classify import OUTCOMES
 from fivenines.cli import app
-from fivenines.commands.remedies import REMEDIES
+from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from tests.ports import free_port
 from tests.site import site
@@ -52,7 +52,7 @@ def test_each_failure_has_a_line_with_reason_and_remedy_and_the_status_is_1(tmp_
     assert done.exit_code == 1, done.output
     said = json.loads(done.stdout)
     assert [one["reason"] for one in said["checks"]] == ["connect_refused", "unexpected_status", "check_raised", "certificate_unknown_ca"]  # fmt: skip
-    assert [one["remedy"] for one in said["checks"]][1] == "The service itself fails: look at its log."
+    assert [one["remedy"] for one in said["checks"]][1] == "Check its log and its last deployment."
     assert [one["ok"] for one in said["destinations"]] == [False]
 
 
@@ -75,4 +75,4 @@ OF_THE_STORE = (
     "reason", [reason for reason in OUTCOMES if not reason.startswith((*OF_THE_STORE, *OWN_FAULTS))]
 )
 def test_every_reason_for_which_a_check_fails_has_a_remedy(reason: str) -> None:
-    assert reason in REMEDIES
+    assert reason in REASONS

@@ -222,7 +222,7 @@ def _summary(headline: str, subjects: Sequence[Alert], everything: Sequence[Aler
         clauses.append(f"services {', '.join(alert.service for alert in subjects[:20])}{' …' * (len(subjects) > 20)}")
     if recovered := everything[len(subjects) :]:
         clauses.append(f"no longer failing: {_names(recovered)}")
-    return "; ".join([*clauses, *(alert.note for alert in subjects[:MAX_NAMES] if alert.note)])
+    return "; ".join([*clauses, *dict.fromkeys(alert.note for alert in subjects if alert.note)])
 
 
 def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:

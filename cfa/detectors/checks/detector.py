@@ -119,7 +119,10 @@ class CheckDetector:
         }
 
     def _still_healthy(self, alert: Alert) -> StillHealthy:
-        return self.monitor(alert.service).results.still_healthy(alert.targets, alert.started_at)
+        monitor = self._monitors.get(alert.service)
+        if monitor is None:
+            return StillHealthy()
+        return monitor.results.still_healthy(alert.targets, alert.started_at, self._reported_at)
 
     def _alerts(self) -> list[Alert]:
         return [alert for name in sorted(self._active) for alert in self._active[name].state.alerts.values()]

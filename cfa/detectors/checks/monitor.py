@@ -231,6 +231,8 @@ class ServiceMonitor:
             outage.record_failing(min(starts), at)
             self._add_target(outage, failure.target)
             if not is_firing:
+                attempts = sum(recent.attempts_since(outage.started_at) for recent in state.recent_results.values())
+                outage.counts.attempts = max(outage.counts.attempts, attempts)
                 self._fire(outage, "partial_failure")
 
     def _span_seconds(self, now: float) -> float:
@@ -472,7 +474,7 @@ class ServiceMonitor:
         ):
             (before, _), (after, _) = self.wait(now), page_after(self.service, had_short_outage=True)
             if after != before:
-                outage.note = f"after this short outage, {self.service.name} pages only once it is down for {after:g} s"
+                outage.note = f"this outage was short, so the next one pages only after {after:g} s"
 
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""

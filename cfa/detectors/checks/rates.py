@@ -45,6 +45,10 @@ class RecentResults(msgspec.Struct):
         self.seconds = [counts for counts in self.seconds if counts[0] >= at]
         return any(failures for _, _, failures in self.seconds)
 
+    def attempts_since(self, at: float) -> int:
+        """Return the number of probes that started in the second of ``at`` or later."""
+        return sum(successes + failures for second, successes, failures in self.seconds if second >= floor(at))
+
     def partial_failure_since(self, at: float, span_seconds: float) -> float | None:
         """Return the first failure's second if 5 % of the probes failed, some in each of the last three spans."""
         now = floor(at)

@@ -97,11 +97,12 @@ class ServiceResults:
         if not self._checks[key[0]].targets:
             del self._checks[key[0]]
 
-    def still_healthy(self, failing: Collection[TargetKey], since: float) -> StillHealthy:
-        """Return what is known to work besides the ``failing`` targets. An older success shows nothing."""
+    def still_healthy(self, failing: Collection[TargetKey], since: float, now: float) -> StillHealthy:
+        """Return what is known to work besides the ``failing`` targets. Only a current success since then shows that."""
+        oldest = max(since, now - max((self.timing(check).unknown_seconds for check in self._checks), default=0.0))
 
         def works(votes: Collection[Vote]) -> bool:
-            return any(vote.good_at >= since for vote in votes) and all(vote.failed_at < since for vote in votes)
+            return any(vote.good_at >= oldest for vote in votes) and all(vote.failed_at < since for vote in votes)
 
         by_check: dict[str, list[Vote]] = {}
         by_address: dict[str, list[Vote]] = {}

@@ -2,6 +2,8 @@
 
 import pytest
 
+from cfa.messages.compose import compose
+from cfa.messages.message import MessageContext
 from tests.cfa.checks.story import Story, down
 from tests.cfa.world import START
 
@@ -125,7 +127,7 @@ def test_one_location_of_three_is_a_ticket_and_does_not_hasten_a_page():
     (ticket,) = story.sent
     assert (story.messages(), ticket.incident.scope) == ([("ticket", 35)], {"observer_zone": "az1"})
     assert ticket.incident.summary.startswith("az1 cannot reach api and shop")
-    assert "az2 and az3 can reach shop" in ticket.incident.summary
+    assert "Healthy from az2 and az3" in compose(ticket, MessageContext("")).lead
     story.run(5, lambda probe: probe.location == "az1" or probe.service == "shop")
     assert story.messages()[1:] == [("trigger", 48)]
 

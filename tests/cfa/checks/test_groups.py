@@ -2,6 +2,7 @@
 
 import pytest
 
+from cfa.messages.titles import title_of
 from tests.cfa.checks.story import Story, down
 
 
@@ -36,7 +37,7 @@ def test_a_service_that_needs_a_failed_one_joins_with_an_update_and_a_page_for_i
     story.run(10, down("db", "shop"))
     assert story.messages("webhook") == [("trigger", 3), ("update", 23)]
     assert story.messages("shop-webhook") == [("trigger", 23)]
-    assert story.sent[-1].incident.title == "db: HTTP 500 on GET /, and shop fails with it"
+    assert title_of(story.sent[-1].incident) == "db: HTTP 500; shop fails with it"
 
 
 def test_a_service_at_the_same_address_joins_with_an_update():

@@ -27,7 +27,7 @@ SHOP = {
     "page_after": "30s",
     "objective": "99.9 %",
 }
-READ_ONLY = {"asked": "POST https://shop.example/orders"}
+READ_ONLY = {"asked": "POST https://shop.example/orders", "attributes": {"body": "database is read-only"}}
 REFUSED = {"reason": "connect_refused", "status": None, "detail": "[Errno 111] Connection refused"}
 
 Scenarios = Iterator[tuple[str, Notification, MessageContext]]
@@ -66,7 +66,7 @@ def one_service() -> Scenarios:
 
     story = Story({"search": {"page_after": "5s"}})
     story.failure_of = lambda _: {"status": 503}
-    story.run(40, lambda probe: probe.second % 5 == 0)
+    story.run(40, lambda probe: probe.second % 3 == 0)
     yield latest(story, "partial failure", "trigger")
 
     story = Story({"api": {}, "shop": {}}, locations=ZONES)
@@ -170,7 +170,7 @@ def warnings() -> Scenarios:
         return notified(entries_of(20, Vantage.CANARY, content))[0]
 
     check = {"operation": OperationClass.CHECK, "table": "shop", "endpoint": "shop-tls"}
-    yield "certificate", warning("certificate_expires_soon", "expires 2025-11-27, in 3 days", **check), context
+    yield "certificate", warning("certificate_expires_soon", "ends at 2025-11-27 09:00 UTC", **check), context
     table = {"operation": OperationClass.STRONG_READ, "table": "carts/canary", "endpoint": "carts"}
     yield "stale replica", warning("replica_stale", "us-west-2", **table), context
 
@@ -188,7 +188,18 @@ def the_monitor_itself() -> Scenarios:
     yield "no canaries", notified(region.run(22))[0], context
 
     def rejected(at: float) -> dict:
-        return {"unobserved": (Unobserved(at=int(at), endpoint="carts", connection=Connection.FRESH, operation=OperationClass.WRITE, reason="key_expired", count=4),)}
+        return {
+            "unobserved": (
+                Unobserved(
+                    at=int(at),
+                    endpoint="carts",
+                    connection=Connection.FRESH,
+                    operation=OperationClass.WRITE,
+                    reason="key_expired",
+                    count=4,
+                ),
+            )
+        }
 
     yield "canaries rejected", notified(entries_of(15, Vantage.CANARY, rejected))[0], context
 
