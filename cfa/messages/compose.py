@@ -8,9 +8,9 @@ from cfa.incidents.notification import REMINDER, Notification
 from cfa.messages.description import Description, Situation
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import Fact, Link, Message, MessageContext, ServiceRow
-from cfa.messages.text import printable, shorten
 from cfa.messages.titles import describe
 from fivenines_core.model.formatting import budget_percent, duration
+from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length."""
@@ -139,17 +139,17 @@ def _with_facts(message: Message, facts: Iterable[Fact], *last: Fact) -> Message
 def _shorten_quote(fact: Fact) -> Fact:
     if not fact.is_quote:
         return fact
-    words = printable(fact.text).split()
+    words = one_line(fact.text).split()
     text = " ".join(words[:MAX_QUOTE_WORDS]) + ("…" if len(words) > MAX_QUOTE_WORDS else "")
     return fact._replace(text=shorten(text, MAX_QUOTE_CHARS))
 
 
 def _printable(message: Message) -> Message:
-    """Replace line breaks and control codes, so that nobody's text can pass for another line of the message."""
+    """Remove line breaks and control codes, so that nobody's text can pass for another line of the message."""
     return replace(
         message,
-        title=printable(message.title),
-        lead=printable(message.lead),
-        services=tuple(ServiceRow(*map(printable, row)) for row in message.services),
-        facts=tuple(Fact(printable(fact.label), printable(fact.text), fact.is_quote) for fact in message.facts),
+        title=one_line(message.title),
+        lead=one_line(message.lead),
+        services=tuple(ServiceRow(*map(one_line, row)) for row in message.services),
+        facts=tuple(Fact(one_line(fact.label), one_line(fact.text), fact.is_quote) for fact in message.facts),
     )

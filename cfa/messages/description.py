@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 from cfa.incidents.incident import FailureExample, Incident
 from cfa.messages.message import Fact, ServiceRow
-from cfa.messages.text import shorten
 from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.reasons import REASONS, phrase_of
 
 MAX_NAMES = 3

@@ -6,8 +6,8 @@ Every field is one printable line of plain text that may come from a user or a m
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from cfa.messages.text import shorten
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.plain_text import shorten
 
 MAX_FIRST_LINE_CHARS = 100
 

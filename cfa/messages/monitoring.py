@@ -3,7 +3,7 @@
 from cfa.incidents.incident import Incident
 from cfa.messages.description import Description, Situation, some_of
 from cfa.messages.message import Fact
-from cfa.messages.text import shorten
+from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
 MAX_LISTED = 5
