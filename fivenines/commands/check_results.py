@@ -77,7 +77,7 @@ def format_steps(result: CheckResult) -> list[str]:
         ("DNS", trace.dns_ms, ""),
         ("connect", trace.tcp_ms, trace.address or ""),
         ("TLS", trace.tls_ms, "" if days is None else f"certificate valid for {days:.0f} days"),
-        ("answer", trace.http_ms, _describe_response(trace)),
+        ("response", trace.http_ms, _describe_response(trace)),
     )
     lines = [f"  {name:<8}{ms:>7.1f} ms  {detail}".rstrip() for name, ms, detail in phases if ms is not None]
     return [check_target(result.check), *lines, f"  FAILS   {result.problem}" if result.problem else "  ok"]

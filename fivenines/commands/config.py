@@ -62,7 +62,7 @@ def check(
     loaded, problems = _validate(path, sections) if path else (Config(), "")
     if problems:
         typer.echo(problems + (REMOTE_FILES_HINT if loaded and "cannot be read" in problems else ""), err=True)
-    with spinner("asking checks, servers and destinations"):
+    with spinner("testing checks, servers and destinations"):
         results = asyncio.run(_run_preflight(loaded)) if asks and loaded else PreflightResults()
     if as_json:
         file = str(path) if path else None
@@ -73,7 +73,7 @@ def check(
         if path and loaded == Config():
             typer.echo("It changes none of the defaults.")
         if asks:
-            typer.echo("\n".join(_align_columns(results.rows())) or "It names nothing to ask and no destinations.")
+            typer.echo("\n".join(_align_columns(results.rows())) or "There are no checks or destinations to test.")
     if any(row[0] == FAILS for row in results.rows()):
         raise typer.Exit(FINDING)
     if problems:

@@ -93,13 +93,13 @@ def add(
     if as_json:
         print_json(created)
     else:
-        _print_window(created)
+        _print_window(created, zone)
 
 
-def _print_window(created: dict[str, Any]) -> None:
+def _print_window(created: dict[str, Any], zone: ZoneInfo) -> None:
     exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
     window = created.get("next") or created
-    when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"])
+    when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"], zone)
     typer.echo(f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}")
 
 

@@ -28,10 +28,10 @@ StartOption = Annotated[
     str | None,
     typer.Option(
         "--start",
-        help="A UTC time like 2026-11-24T12:00:00Z, or 02:00 or 'sun 02:00' for the next occurrence. Default: now.",
+        help="A time like '2026-11-24 12:00', or 02:00 or 'sun 02:00' for the next occurrence. Without an offset, it is in the configured time_zone. Default: now.",
     ),
 ]
-EndOption = Annotated[str | None, typer.Option("--end", help="The end as a UTC time, instead of --for.")]
+EndOption = Annotated[str | None, typer.Option("--end", help="The end, written like --start, instead of --for.")]
 AllOption = Annotated[bool, typer.Option("--all", help="Include those that have ended.")]
 CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
 

@@ -1,6 +1,7 @@
 """The commands ``fivenines silence add|list|expire``: suppress notifications about known problems (shell)."""
 
 from typing import Annotated, Any, Literal
+from zoneinfo import ZoneInfo
 
 import typer
 
@@ -59,18 +60,20 @@ def add(
         "severity": severity,
         "comment": escape_invalid_utf8(comment),
     }
-    request |= parse_time_span(lasts, start, end) | {"operations": [only] if only else []}
+    settings = load_effective_config(config)
+    zone = ZoneInfo(settings.cfa.time_zone)
+    request |= parse_time_span(lasts, start, end, zone) | {"operations": [only] if only else []}
     client = operator_client(config, cfa)
     try:
         if not anyway:
-            check_scope(request["scope"], client, load_effective_config(config))
+            check_scope(request["scope"], client, settings)
         created = client.mute("silences", request)
     except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines silence add: {error}")
     if as_json:
         print_json(created)
     else:
-        when = format_time_range(created["starts_at"], created["ends_at"])
+        when = format_time_range(created["starts_at"], created["ends_at"], zone)
         typer.echo(f"{created['id']}: {when}; end it with: fivenines silence expire {created['id']}")
 
 

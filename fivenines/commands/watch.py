@@ -81,7 +81,7 @@ def watch(
     try:
         notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
         options = _parse_service_options(page_after, objective)
-        with spinner("waiting for the first answers"):
+        with spinner("waiting for the first responses"):
             results = asyncio.run(_probe_urls(urls, name, loaded))
     except ValueError as error:
         fail(f"fivenines watch: {without_secrets(str(error), anywhere=True)}")
@@ -90,7 +90,7 @@ def watch(
         if version_header and result.trace.status:
             typer.echo(_describe_version(result, version_header))
     if not anyway and not all(result.passed for result in results):
-        fail("Nothing is written. Correct it, or watch it as it is: --anyway", FINDING)
+        fail("Nothing is written. Fix the URL, or add --anyway to monitor it as it is.", FINDING)
     checks, services = _new_checks(results, name, loaded, version_header)
     _update_config_file(config, checks, notify_entries, _service_settings(services, checks, options, loaded))
     if start:
@@ -134,7 +134,7 @@ def _describe_version(result: CheckResult, header: str) -> str:
     headers = result.trace.headers
     if version := version_text(header_text(headers.get(header.strip(": ").lower(), ""))):
         return f"  version {version}"
-    return f"  no version: the answer has no header {header}, only {', '.join(sorted(headers))}"
+    return f"  no version: the response has no header {header}, only {', '.join(sorted(headers))}"
 
 
 async def _probe_urls(urls: list[str], name: str | None, config: Config) -> list[CheckResult]:
@@ -201,7 +201,7 @@ def _new_checks(
             by_service.setdefault(service, []).append({"get": check.url, **extras} if extras else check.url)
         else:
             service = existing.service or existing.name
-            typer.echo(f"{without_secrets(check.url)} is watched already, as {service}.")
+            typer.echo(f"{without_secrets(check.url)} is already monitored, as {service}.")
             if version_header and not existing.version_header:
                 typer.echo(f"To read its version, write its check as {{get: URL, version_header: {version_header}}}.")
         services.append(service)

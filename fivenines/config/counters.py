@@ -21,7 +21,7 @@ def _server_url(value: Any) -> str:
     url = str(value) if "://" in str(value) else f"http://{value}"
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
-        raise ValueError(f"{value} cannot be asked; write an address such as http://10.0.1.5:9090")
+        raise ValueError(f"{value} cannot be scraped; write an address such as http://10.0.1.5:9090")
     if parts.username or parts.password:
         raise ValueError("no user name and no password in an address")
     return url
@@ -60,7 +60,7 @@ class Counters(CountedRequests):
     def _require_total_and_bad(cls, value: Any) -> Any:
         if not isinstance(value, dict) or not value.get("total") or not isinstance(value.get("bad"), str):
             raise ValueError(
-                "say which counter has all requests, and which labels the failed ones have: "
+                "name the counter of all requests, and the labels of the failed ones: "
                 "{scrape: http://10.0.1.5:9090/metrics, total: shop_requests_total, bad: 'code=~\"5..\"'}"
             )
         return value
@@ -69,7 +69,7 @@ class Counters(CountedRequests):
     def _require_one_source(self) -> Self:
         if bool(self.scrape) == bool(self.prometheus):
             raise ValueError(
-                "say where to read them: {scrape: http://10.0.1.5:9090/metrics, …} or {prometheus: http://prometheus:9090, …}"
+                "name one source of the counters: {scrape: http://10.0.1.5:9090/metrics, …} or {prometheus: http://prometheus:9090, …}"
             )
         return self
 

@@ -148,7 +148,9 @@ class Service(Defaults):
     @model_validator(mode="after")
     def _require_something_to_monitor(self) -> Self:
         if not self.all_checks and not self.dynamodb and not self.counters:
-            raise ValueError("say what to ask: {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}")
+            raise ValueError(
+                "there is nothing to monitor; add {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}"
+            )
         if self.replicas and not self.dynamodb:
             raise ValueError("replicas are the regions of a global table: add {dynamodb: URL}")
         unused = [key for key in _CHECK_SETTINGS if getattr(self, key) != Defaults.model_fields[key].default]

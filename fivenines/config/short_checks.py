@@ -86,7 +86,7 @@ def _check_from_url(url: Any, method: str) -> dict[str, Any]:
             return {"kind": "tls", "host": parts.hostname, "port": parts.port or 443}
         case "dns" if parts.netloc and parts.path in ("", "/"):
             return {"kind": "dns", "query": parts.netloc}
-    raise ValueError(f"{url!r} cannot be asked; write https://HOST/PATH, tcp://HOST:PORT, tls://HOST or dns://NAME")
+    raise ValueError(f"{url!r} cannot be checked; write https://HOST/PATH, tcp://HOST:PORT, tls://HOST or dns://NAME")
 
 
 def _json_request(kind: str, body: Any, headers: Any) -> dict[str, Any]:

@@ -20,7 +20,7 @@ def candidate_urls(typed: str) -> tuple[str, ...]:
     scheme_match = _SCHEME.match(text)
     if scheme_match and scheme_match[1].lower() not in ("http", "https"):
         raise ValueError(
-            f"{text}: only http:// and https:// can be watched so; docs/reference/canary.md has the other checks"
+            f"{text}: only http:// and https:// URLs are accepted here; see docs/guide/services.md for other checks"
         )
     rest = text[scheme_match.end() :] if scheme_match else text
     try:

@@ -120,6 +120,12 @@ def test_the_schedule_is_of_days_and_a_time() -> None:
     assert not is_due(config, following + 5, following + 10)
 
 
+def test_the_schedule_keeps_its_local_time_when_the_clocks_change() -> None:
+    saturday = 1_774_699_200.0  # 28 March 2026, the day before summer time begins
+    before, following = scheduled_times(FireDrill(at="10:00", days=("tue",), time_zone="Europe/Berlin"), saturday)
+    assert (before % 86_400, following % 86_400) == (9 * 3600, 8 * 3600)
+
+
 def test_every_route_has_its_turn() -> None:
     """Each drill takes the scope after that of the last one."""
     config = FireDrill(scopes=({"zone": "az1"}, {"table": "orders"}))

@@ -132,6 +132,15 @@ def test_maintenance_of_a_service_may_be_excluded(config: Path) -> None:
     assert run(config, "maintenance", "expire", made["id"])[0] == 0
 
 
+@pytest.mark.parametrize("command", ["silence", "maintenance"])
+def test_typed_times_are_in_the_configured_time_zone(config: Path, tmp_path: Path, command: str) -> None:
+    tokyo = tmp_path / "tokyo.yaml"
+    tokyo.write_text(f"time_zone: Asia/Tokyo\n{config.read_text()}")
+    _, output = run(tokyo, command, "add", *SHOP[2:], "--start", "02:00", "--for", "1h")
+    assert "03:00:00 JST" in output
+    assert run(tokyo, command, "expire", output.split(":")[0])[0] == 0
+
+
 def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) -> None:
     when = ("--start", "Sun 23:30", "--end", "1:00", "--repeat", "weekly", "--time-zone", "america/new york")
     made = json.loads(run(config, *SHOP, *when, "--json")[1])

@@ -51,7 +51,7 @@ def test_a_service_that_answers_is_shown_step_by_step_and_written(here: Path) ->
         shop.url("/health"),
         "DNS",
         "connect",
-        "answer",
+        "response",
         "ok",
     ]
     assert "status 200, 5 bytes" in done.output
@@ -65,7 +65,7 @@ def test_the_same_address_is_never_added_twice_and_comments_stay(here: Path) -> 
         before = here.read_text()
         again = watch(f"HTTP://127.0.0.1:{shop.port}", "--name", "other")
         assert again.exit_code == 0, again.output
-        assert "is watched already, as shop" in again.output
+        assert "is already monitored, as shop" in again.output
         assert here.read_text() == before
         assert watch(shop.url("/b"), shop.url("/b"), "--name", "shop").exit_code == 0
         assert watched(here) == [("shop", shop.url()), ("shop", shop.url("/b"))]
