@@ -5,7 +5,6 @@ its availability and remaining error budget. It has at most 23 lines, so that it
 """
 
 import textwrap
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -17,6 +16,7 @@ from dashboards.console import wording
 from dashboards.console.overview import page_countdown, page_rule, period
 from dashboards.console.payloads import Service
 from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
+from fivenines_core.model.formatting import duration, local_time
 
 ROWS = 23
 """A terminal has 24 rows, and the prompt needs one."""
@@ -84,7 +84,7 @@ def _detail_lines(service: Service) -> Iterator[Text]:
         yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
     for blip in service.blips[:MAX_BLIPS]:
         began = blip.first_failure_at or 0.0
-        lasted = _format_duration((blip.closed_at or began) - began)
+        lasted = _rough_duration((blip.closed_at or began) - began)
         yield _line(f"{'BLIP':<7}{wording.day(began)} {wording.clock(began)} UTC · {lasted} · {blip.title}", "dim")
     if service.blips_total > MAX_BLIPS:
         yield _line(f"{'':<7}All of them: fivenines incidents --blips --service {service.name}", "dim")
@@ -106,11 +106,11 @@ def _summary_line(overview: dict[str, Any], *, monitoring_ok: bool) -> Text:
     counts, open_count = {state: n for state, n in overview["counts"].items() if n}, overview["incidents_open"]
     worst = next(iter(counts), "unknown")
     worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
-    prefix = "All well: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
+    prefix = "All healthy: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
     sign, style = _STATES[worst]
-    at = time.strftime("%H:%M:%S", time.gmtime(overview["at"]))
-    return _line(f"{sign} {prefix}{states} · {overview['region']}, {at} UTC", style)
+    at = local_time(overview["at"], overview.get("time_zone", "UTC"))
+    return _line(f"{sign} {prefix}{states} · {overview['region']}, {at}", style)
 
 
 def _incident_lines(overview: dict[str, Any]) -> Iterator[Text]:
@@ -120,7 +120,7 @@ def _incident_lines(overview: dict[str, Any]) -> Iterator[Text]:
         acknowledgement = (
             f"acknowledged by {incident['acknowledged_by']}" if incident["acknowledged_by"] else "not acknowledged"
         )
-        lasted = _format_duration(overview["at"] - incident["first_failure_at"])
+        lasted = duration(overview["at"] - incident["first_failure_at"])
         yield _line(
             f"{'':<7}{incident['id']} · {lasted} · {'muted' if incident['muted_by'] else acknowledgement}", "dim"
         )
@@ -139,14 +139,14 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
         "Pages do not reach": [
             destination["name"] for destination in health["delivery"].get("destinations", ()) if destination["broken"]
         ],
-        "Collectors that do not answer": [feed["url"] for feed in health["feeds"] if not feed["ok"]],
+        "Collectors that do not respond": [feed["url"] for feed in health["feeds"] if not feed["ok"]],
         "Failing background tasks": [task["name"] for task in health["tasks"] if task["ill"]],
         "Servers that do not report": [target["target"] for target in health["targets_down"]],
         "Ignored canary hosts": [host["host"] for host in health["recused"]],
     }
     yield from (f"{text}: {', '.join(names)}" for text, names in names_by_warning.items() if names)
     if health["services_not_followed"]:
-        yield f"The alarm engine is full: it does not judge {health['services_not_followed']:,} services"
+        yield f"The alarm engine is full: it does not evaluate {health['services_not_followed']:,} services"
 
 
 def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
@@ -154,9 +154,9 @@ def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
     service = _parse(row)
     (sign, style), name, remaining = _STATES[service.state], service.name, service.budget_left
     name = name if len(name) <= name_width else f"{name[: name_width // 2]}…{name[name_width // 2 + 1 - name_width :]}"
-    state = row["state"] + ("" if row["since"] is None else f" {_format_duration(at - row['since'])}")
+    state = row["state"] + ("" if row["since"] is None else f" {_rough_duration(at - row['since'])}")
     budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
-    budget += f", for {_format_duration(service.budget_ends_at - at)}" if service.budget_ends_at else ""
+    budget += f", for {_rough_duration(service.budget_ends_at - at)}" if service.budget_ends_at else ""
     text = _columns(
         f"{sign} {name:<{name_width}}",
         state,
@@ -171,7 +171,8 @@ def _columns(name: str, state: str, availability: str, objective: str, budget: s
     return f"{name} {state}{availability:>{max(len(availability) + 1, 28 - len(state))}}  {objective:>9}  {budget}"
 
 
-def _format_duration(seconds: float) -> str:
+def _rough_duration(seconds: float) -> str:
+    """Format a duration in its largest unit, for a narrow column."""
     for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
         if seconds >= size:
             return f"{seconds // size:.0f} {unit}"

@@ -7,8 +7,7 @@ and the "matrix" is the list of all cells. The connection type is "fresh" (newly
 
 import re
 import textwrap
-import time
-from datetime import UTC, datetime
+from datetime import datetime
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -19,14 +18,11 @@ from rich.console import Group, RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
-from cfa.incidents.incident import Incident as WholeIncident
-from cfa.incidents.notification import Notification
-from cfa.messages.compose import compose
-from cfa.messages.message import MessageContext
 from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
 from dashboards.console.payloads import Incident, Status, Target
+from fivenines_core.model.formatting import budget_percent, duration, local_time
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
 """Display order of the operations; only those that are probed are shown."""
@@ -78,7 +74,7 @@ def render_status(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Re
     if untrusted:
         sections.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
     if late := describe_slow_detection(status):
-        sections.append(Text(f"seldom asked: {late}", style="yellow"))
+        sections.append(Text(f"few requests: {late}", style="yellow"))
     down = [target.description for target in msgspec.convert(status.get("targets", ()), list[Target]) if not target.up]
     if down:
         sections.append(Text(f"servers that do not report: {', '.join(down)}", style="yellow"))
@@ -103,14 +99,14 @@ def describe_slow_detection(status: dict[str, Any]) -> str:
 
 def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
     """Render the overall state, in the same wording as the console."""
-    at = time.strftime("%H:%M:%S", time.gmtime(status["at"]))
+    at = local_time(status["at"], status.get("time_zone", "UTC"))
     parsed_incidents = msgspec.convert(incidents, list[Incident])
     opened, closed = (
         [incident for incident in parsed_incidents if (incident.state == "open") is is_open and not incident.is_blip]
         for is_open in (True, False)
     )
     summary = choose_banner(msgspec.convert(status, Status), None, opened, closed)
-    text = Text(f"{status['region']}  {at} UTC  objective {status['objective'] * 100:.10g} %  ")
+    text = Text(f"{status['region']}  {at}  objective {status['objective'] * 100:.10g} %  ")
     return text.append(f"{summary.symbol} {summary.title}", style=_BANNER_STYLES[summary.mood]).append(
         f"\n{summary.detail}"
     )
@@ -143,7 +139,7 @@ def _store_table(probed: list[dict[str, Any]]) -> Table:
     """Render the last minute's DynamoDB probes, with a row per zone and operation and a column per endpoint."""
     endpoints = list(dict.fromkeys(cell["endpoint"] for cell in probed))
     cells = {(c["zone"], c["operation"], c["endpoint"], c["connection"]): c for c in probed}
-    table = _new_table("Asked from each zone, last 60 s, fresh and pooled: median ms or availability")
+    table = _new_table("Probes from each zone, last 60 s, fresh and pooled: median ms or availability")
     table.add_column("zone")
     table.add_column("operation")
     for endpoint in endpoints:
@@ -197,20 +193,16 @@ def _format_window(window: dict[str, Any]) -> Text:
 
 
 def incident_title(incident: dict[str, Any]) -> str:
-    """Return the incident's title, or the first clause of its summary if it has none."""
-    return str(incident.get("title") or incident["summary"].partition(";")[0])
+    """Return the incident's title, or its summary if an older alarm engine sent none."""
+    return str(incident.get("title") or incident["summary"])
 
 
 def incident_table(incidents: list[dict[str, Any]]) -> Table:
     """Render each incident's headline, its times, and the id for ``fivenines incidents show`` and ``ack``."""
     table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
     for incident in incidents:
-        is_open, began = (
-            incident["state"] == "open",
-            format_timestamp(incident.get("first_failure_at", incident["opened_at"])),
-        )
-        times = f"open since {began}" if is_open else f"{began}, closed {format_timestamp(incident['closed_at'])}"
-        acknowledgement = incident.get("acknowledged_by") and f"taken by {incident['acknowledged_by']}"
+        is_open, times = incident["state"] == "open", _describe_times(incident)
+        acknowledgement = incident.get("acknowledged_by") and f"acknowledged by {incident['acknowledged_by']}"
         facts = " · ".join(
             filter(None, (times, notification_summary(msgspec.convert(incident, Incident)), acknowledgement))
         )
@@ -223,6 +215,16 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
             description,
         )
     return table
+
+
+def _describe_times(incident: dict[str, Any]) -> str:
+    """Say when an incident began, and for a closed one how long it lasted and what it cost."""
+    began = format_timestamp(incident.get("first_failure_at", incident["opened_at"]), incident.get("time_zone", "UTC"))
+    if incident["state"] == "open":
+        return f"open since {began}"
+    seconds, cost = incident.get("duration_seconds"), incident.get("evidence", {}).get("budget_burned")
+    lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"
+    return f"{began}, {lasted}" + (f", {budget_percent(cost)} of budget" if cost else "")
 
 
 def breakdown_table(service: dict[str, Any]) -> Table:
@@ -247,9 +249,12 @@ def breakdown_table(service: dict[str, Any]) -> Table:
     return table
 
 
-def format_timestamp(at: float | None) -> str:
-    """Format a time like ``2026-11-24 09:00:02Z``."""
-    return "-" if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%SZ")
+def format_timestamp(at: float | None, time_zone: str = "UTC") -> str:
+    """Format a time like ``2026-11-24 09:00:02Z``, or ``2026-11-24 10:00:02 CET`` in another zone."""
+    if at is None:
+        return "-"
+    day = f"{datetime.fromtimestamp(at, ZoneInfo(time_zone)):%Y-%m-%d}"
+    return re.sub(" UTC$", "Z", f"{day} {local_time(at, time_zone)}")
 
 
 def format_scope(scope: dict[str, str]) -> str:
@@ -258,58 +263,34 @@ def format_scope(scope: dict[str, str]) -> str:
 
 
 def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
-    """Format an incident in full: the text of its page, who acknowledged it, what mutes it, and its timeline."""
-    label = incident["severity"].upper() + ("" if incident["state"] == "open" else ", closed:")
-    rows = [
-        *_message_rows(WholeIncident.from_json(incident)),
-        *((name.capitalize(), text) for name, text in _extra_rows(incident)),
-        ("Incident", f"{incident['id']}  {incident['state']}  {format_scope(incident['scope'])}"),
-    ]
-    wrap = textwrap.TextWrapper(width, subsequent_indent=" " * 13, break_long_words=False, break_on_hyphens=False).fill
-    lines = [f"{label} {incident_title(incident)}", *(f"{name:<12} {text}" for name, text in rows)]
-    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry)}") for entry in incident["timeline"])
+    """Format an incident in full: its message, who was notified, what mutes it, and its timeline."""
+    message = incident.get("message") or f"{incident['severity'].upper()} {incident_title(incident)}"
+    rows = [*_extra_rows(incident), ("Incident", f"{incident['id']}  {format_scope(incident['scope'])}")]
+    lines = [*message.split("\n"), "", *(f"{name:<12} {text}" for name, text in rows)]
+    wrap = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False).fill
+    time_zone = incident.get("time_zone", "UTC")
+    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry, time_zone)}") for entry in incident["timeline"])
     return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
 
 
-def _message_rows(incident: WholeIncident) -> list[tuple[str, str]]:
-    """Return the lines of the incident's message as of its last change."""
-    notification = Notification(
-        incident=incident,
-        notify="trigger" if incident.state == "open" else "resolve",
-        n=1,
-        destination="",
-        at=max((entry.at for entry in incident.timeline), default=incident.opened_at),
-        reason=incident.closed_reason or incident.reason,
-        labels={},
-    )
-    message = compose(notification, MessageContext(""))
-    return [("Status", message.lead), *message.services, *((fact.label, fact.text) for fact in message.facts)]
-
-
 def _extra_rows(incident: dict[str, Any]) -> list[tuple[str, str]]:
-    rows = []
-    if notified := notification_summary(msgspec.convert(incident, Incident)):
-        rows.append(("notified", notified.removeprefix("told to ")))
-    if incident.get("acknowledged_at"):
-        rows.append(
-            ("acknowledged", f"by {incident['acknowledged_by']} at {format_timestamp(incident['acknowledged_at'])}")
-        )
-    if incident.get("muted_by"):
-        rows.append(("muted by", ", ".join(incident["muted_by"])))
-    if incident.get("folded_into"):
-        rows.append(("folded into", incident["folded_into"]))
-    if incident.get("children"):
-        rows.append(("took over", ", ".join(incident["children"])))
-    if incident.get("earlier"):
-        rows.append(("opened again", f"{len(incident['earlier'])} times"))
-    return rows
+    acknowledged_at = format_timestamp(incident.get("acknowledged_at"), incident.get("time_zone", "UTC"))
+    rows = {
+        "Delivery": notification_summary(msgspec.convert(incident, Incident)),
+        "Acknowledged": incident.get("acknowledged_at") and f"by {incident['acknowledged_by']} at {acknowledged_at}",
+        "Muted by": ", ".join(incident.get("muted_by", ())),
+        "Merged into": incident.get("folded_into"),
+        "Includes": ", ".join(incident.get("children", ())),
+        "Reopened": incident.get("earlier") and f"{len(incident['earlier'])}×",
+    }
+    return [(name, text) for name, text in rows.items() if text]
 
 
-def _format_timeline_entry(entry: dict[str, Any]) -> str:
+def _format_timeline_entry(entry: dict[str, Any], time_zone: str) -> str:
     by = f" by {entry['by']}" if entry.get("by") else ""
     note = f": {entry['note']}" if entry.get("note") else ""
     reason = "" if entry["reason"] in (entry["event"], "note") else f" ({entry['reason']})"
-    return f"{format_timestamp(entry['at'])}  {entry['event']}{reason}{by}{note}"
+    return f"{format_timestamp(entry['at'], time_zone)}  {entry['event']}{reason}{by}{note}"
 
 
 def format_recurrence(mute: dict[str, Any]) -> str:

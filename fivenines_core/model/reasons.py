@@ -1,6 +1,6 @@
 """The catalogue of reasons why a probe can fail: each one's outcome, phrase and first step (pure).
 
-``docs/reference/reasons.md`` is generated from it.
+A test keeps the tables of ``docs/reference/reasons.md`` equal to it.
 """
 
 from collections.abc import Container

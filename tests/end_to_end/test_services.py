@@ -66,7 +66,7 @@ def test_a_service_that_fails_is_paged_within_seconds_and_resolved(
     """All well; HTTP 500 pages; 200 resolves; whoever asks is answered; and the next life knows it all."""
     running = up(folder)
     assert "Watching  shop" in running.greeting
-    eventually(lambda: "All well" in running.command("status").stdout, lambda: running.command("status").stdout)
+    eventually(lambda: "All healthy" in running.command("status").stdout, lambda: running.command("status").stdout)
     shop.status = 500
     paged_at = told(hook, "firing")
     assert shop.failed_at is not None

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 import yaml
 
-from canary.client.classify import OUTCOMES
 from fivenines.config import Config, parse
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -89,16 +88,6 @@ def test_the_annotated_configuration_names_every_setting() -> None:
 
     said = yaml.safe_load((ROOT / "fivenines.yaml").read_text(encoding="utf-8"))
     assert missing(said, Config().model_dump(mode="json"), "") == []
-
-
-def test_every_reason_of_a_failure_is_explained() -> None:
-    """docs/reference/reasons.md has a row for each word of the outcome table, and no other words of failures."""
-    page = (ROOT / "docs" / "reference" / "reasons.md").read_text(encoding="utf-8")
-    rows = page[: page.index("## Probes without a result")]
-    named = {
-        word for cell in re.findall(r"^\| (`[^|]+) \|", rows, re.MULTILINE) for word in re.findall(r"`(\w+)`", cell)
-    }
-    assert named == set(OUTCOMES)
 
 
 def test_every_metric_is_documented() -> None:
