@@ -10,77 +10,12 @@ import zlib
 
 import msgspec
 
+from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.observation import Outcome, Phase
 
 DETAIL_LENGTH = 200
 
-OUTCOMES: dict[str, Outcome] = {
-    "dns_empty": Outcome.UNREACHABLE,
-    "dns_nxdomain": Outcome.UNREACHABLE,
-    "dns_servfail": Outcome.UNREACHABLE,
-    "dns_refused": Outcome.UNREACHABLE,
-    "dns_malformed": Outcome.UNREACHABLE,
-    "dns_unreachable": Outcome.UNREACHABLE,
-    "dns_timeout": Outcome.TIMEOUT,
-    # The canary's own machine is at fault, so the attempt counts as neither good nor bad.
-    "no_network": Outcome.UNREACHABLE,
-    "connect_refused": Outcome.UNREACHABLE,
-    "connect_unreachable": Outcome.UNREACHABLE,
-    "connect_failed": Outcome.UNREACHABLE,
-    "connect_timeout": Outcome.TIMEOUT,
-    "connection_reset": Outcome.UNREACHABLE,
-    "connection_closed": Outcome.UNREACHABLE,
-    "certificate_expired": Outcome.UNREACHABLE,
-    "certificate_not_yet_valid": Outcome.UNREACHABLE,
-    "certificate_unknown_ca": Outcome.UNREACHABLE,
-    "certificate_wrong_host": Outcome.UNREACHABLE,
-    "certificate_other": Outcome.UNREACHABLE,
-    "tls_error": Outcome.UNREACHABLE,
-    "deadline": Outcome.TIMEOUT,
-    "malformed_http": Outcome.SERVER_FAULT,
-    "http_500": Outcome.SERVER_FAULT,
-    "http_502": Outcome.SERVER_FAULT,
-    "http_503": Outcome.SERVER_FAULT,
-    "http_504": Outcome.SERVER_FAULT,
-    "http_5xx": Outcome.SERVER_FAULT,
-    "http_unexpected": Outcome.SERVER_FAULT,
-    "unexpected_4xx": Outcome.SERVER_FAULT,
-    # These count against the database only if it accepts the same access key in other attempts (see
-    # ``RejectionTracker``).
-    "key_expired": Outcome.SERVER_FAULT,
-    "key_refused": Outcome.SERVER_FAULT,
-    "clock_refused": Outcome.SERVER_FAULT,
-    "permission_missing": Outcome.SERVER_FAULT,
-    "table_missing": Outcome.SERVER_FAULT,
-    "throttled": Outcome.THROTTLED,
-    "crc_mismatch": Outcome.WRONG_ANSWER,
-    "malformed_answer": Outcome.WRONG_ANSWER,
-    "stale_read": Outcome.WRONG_ANSWER,
-    "lost_write": Outcome.WRONG_ANSWER,
-    "wrong_value": Outcome.WRONG_ANSWER,
-    "resurrected_delete": Outcome.WRONG_ANSWER,
-    "duplicate": Outcome.WRONG_ANSWER,
-    "wrong_order": Outcome.WRONG_ANSWER,
-    "torn_transaction": Outcome.WRONG_ANSWER,
-    "table_not_active": Outcome.SERVER_FAULT,
-    # A canary stays far below its table's throughput, so unprocessed keys are the service's fault.
-    "unprocessed_keys": Outcome.SERVER_FAULT,
-    # Generic checks.
-    "unexpected_status": Outcome.SERVER_FAULT,
-    "header_mismatch": Outcome.WRONG_ANSWER,
-    "json_mismatch": Outcome.WRONG_ANSWER,
-    "body_mismatch": Outcome.WRONG_ANSWER,
-    "body_too_large": Outcome.WRONG_ANSWER,
-    "answer_mismatch": Outcome.WRONG_ANSWER,
-    "dns_wrong_rcode": Outcome.WRONG_ANSWER,
-    "dns_wrong_answers": Outcome.WRONG_ANSWER,
-    "dns_too_few_answers": Outcome.WRONG_ANSWER,
-    "check_failed": Outcome.SERVER_FAULT,
-    "check_raised": Outcome.SERVER_FAULT,
-    # Warnings attached to a success: customers are still served.
-    "certificate_expires_soon": Outcome.SUCCESS,
-    "replica_stale": Outcome.SUCCESS,
-}
+OUTCOMES = {code: reason.outcome for code, reason in REASONS.items()}
 """The outcome of every reason code."""
 
 TIMEOUT_REASONS = frozenset(reason for reason, outcome in OUTCOMES.items() if outcome is Outcome.TIMEOUT)

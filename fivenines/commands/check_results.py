@@ -13,6 +13,7 @@ from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck
 from fivenines.commands.remedies import suggest_remedy
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.attributes import BODY, response_headers
 
 OK, FAILS = "ok", "FAILS"
@@ -52,9 +53,10 @@ class CheckResult(msgspec.Struct, frozen=True):
         """The failure reason, its detail, the response and a suggested fix; empty if the check passed."""
         if self.passed:
             return ""
-        detail = f" ({self.verdict.detail})" if self.verdict.detail else ""
+        phrase = phrase_of(self.verdict.reason, self.trace.status)
+        detail = ": ".join(filter(None, (self.verdict.reason, self.verdict.detail)))
         response = f' Response: "{self.body}".' if self.body else ""
-        return f"{self.verdict.reason}{detail}.{response} {self.remedy}"
+        return f"{phrase} ({detail}).{response} {self.remedy}"
 
 
 def check_target(check: AnyCheck) -> str:

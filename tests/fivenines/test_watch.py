@@ -85,7 +85,7 @@ def test_without_a_scheme_the_one_that_answers_is_found_and_the_certificate_is_s
 @pytest.mark.parametrize(
     ("status", "headers", "said"),
     [
-        (500, {}, "look at its log"),
+        (500, {}, "Check its log"),
         (301, {"Location": "https://shop.example/"}, "watch that address"),
         (404, {}, "correct the path"),
     ],
@@ -107,7 +107,7 @@ def test_nobody_there_is_a_finding_with_a_remedy(here: Path) -> None:
     done = watch(f"localhost:{free_port()}/health")
     assert done.exit_code == 1
     assert "connect_refused" in done.output
-    assert "start the service, or correct the port" in done.output
+    assert "running and listening; or correct the port" in done.output
     assert not here.exists()
 
 
