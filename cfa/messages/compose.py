@@ -23,8 +23,8 @@ _CHANGES = {
     "took_over": "This is wider than first reported.",
     "scope_wider": "This is wider than first reported.",
     "rescoped": "The affected area is now better known.",
-    "no_canary_data": "No canary reports any more, so the current state is unknown.",
-    "canary_data_again": "Canaries report again.",
+    "no_canary_data": "No probe results arrive any more, so the current state is unknown.",
+    "canary_data_again": "Probe results arrive again.",
     "maintenance_ended": "Maintenance has ended.",
     "silence_ended": "Its silence has ended.",
 }
@@ -69,7 +69,7 @@ def _open_message(situation: Situation, description: Description, context: Messa
         runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
     )
     owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
-    facts = [*_note_facts(incident, situation.at), *description.facts, *_cost_facts(incident, description), *owners]
+    facts = [*_note_facts(incident, situation.at), *description.facts, *_cost_facts(situation, description), *owners]
     return _with_facts(message, facts, Fact("Next", description.steps[0]))
 
 
@@ -88,19 +88,20 @@ def _closing_message(situation: Situation, description: Description, context: Me
     facts = [
         *_note_facts(incident, situation.at),
         *([Fact("Problem", problem)] if incident.evidence.failures and not message.services else []),
-        *_cost_facts(incident, description),
+        *_cost_facts(situation, description),
         *_remark_facts(situation),
     ]
     return _with_facts(message, facts, *(Fact("Next", step) for step in ending.steps))
 
 
-def _cost_facts(incident: Incident, description: Description) -> Iterator[Fact]:
-    """Yield what the incident has cost. Of several services, each has its own budget."""
+def _cost_facts(situation: Situation, description: Description) -> Iterator[Fact]:
+    """Yield what the incident has cost. Of several services, it names the one that lost most."""
+    incident = situation.incident
     if description.spends_budget and (burned := incident.evidence.budget_burned):
-        cost = budget_percent(burned)
+        worst = max(incident.affected, key=lambda part: part.budget_burned or 0.0, default=None)
+        owner = f" of {situation.names([worst.service])}" if worst and len(incident.affected) > 1 else ""
         label = "Cost so far" if incident.state == "open" else "Cost"
-        whose = "the" if len(incident.affected) < 2 else "the worst service's"
-        yield Fact(label, f"{cost} of {whose} 30-day error budget")
+        yield Fact(label, f"{budget_percent(burned)} of the 30-day error budget{owner}")
 
 
 def _remark_facts(situation: Situation) -> Iterator[Fact]:

@@ -13,10 +13,10 @@ def describe_silence(situation: Situation) -> Description:
     """Describe a time in which no canary reports."""
     return Description(
         subject="monitoring",
-        title="monitoring is down: no canary reports",
-        lead=f"No probe results {situation.since}. An outage could go unnoticed.",
+        title="monitoring is down: no probe results arrive",
+        lead=f"No results for any service {situation.since}. An outage could go unnoticed.",
         steps=(
-            "check that the canaries and the collector run, and the collector's disk",
+            "check that all fivenines processes run and have disk space",
             "check your services by hand",
         ),
     )
@@ -33,7 +33,9 @@ def describe_rejection(situation: Situation) -> Description:
         title=f"monitoring of {names} has stopped",
         lead=f"No usable probe results {situation.since}. An outage could go unnoticed.",
         facts=tuple(Fact("Cause", cause) for cause in causes[:MAX_LISTED]),
-        steps=("fix that on the canary hosts" if causes else "check the canaries' keys, clocks and network",),
+        steps=(
+            "fix that on the hosts that send the probes" if causes else "check the canaries' keys, clocks and network",
+        ),
     )
 
 
@@ -42,10 +44,10 @@ def describe_destination(situation: Situation) -> Description:
     name = situation.incident.scope["destination"]
     return Description(
         subject=f"delivery to {name}",
-        title=f"pages cannot be delivered to {name}",
-        lead=f"A page has been waiting {situation.since}. Delivery is being retried.",
+        title=f"{name} does not accept notifications from fivenines",
+        lead=f"Another page has been undelivered {situation.since}. Delivery is being retried.",
         facts=_error_facts(situation.incident),
-        steps=(f"check the address and credentials of {name}", "look for open incidents that nobody has seen"),
+        steps=(f"check the settings for {name}, and look at the open incidents",),
     )
 
 

@@ -61,7 +61,7 @@ PLACES = (
 )
 """Most specific first."""
 
-_SERVERS = {"silent": "not responding", "bad": "report errors too", "ok": "report no errors"}
+_SERVERS = {"silent": "unreachable too", "bad": "they show errors too", "ok": "they show no errors"}
 
 
 def place_of(scope: dict[str, str]) -> Place:
@@ -90,9 +90,9 @@ def describe_store(situation: Situation) -> Description:
     name, where, operations = situation.names(services), f" {place.where}".rstrip(), operations_text(incident)
     phrase = failure_phrase(reason, incident.examples)
     if place.keys == "zone" and incident.servers.verdict == "silent" and services == (STORE,):
-        problem = f"zone {incident.scope['zone']} is down; {operations} fail there"
+        problem = f"down in zone {incident.scope['zone']}; {operations} fail there"
     elif incident.finding == "correctness":
-        problem = f"wrong data{where} ({phrase})"
+        problem = f"{phrase}{where}"
     else:
         problem = f"{operations} fail{where}" + (f" ({phrase})" if phrase else "")
     needs_own_step = incident.finding == "correctness" or reason.startswith(("dns_", "certificate_", "tls_"))
@@ -119,13 +119,13 @@ def _lead(situation: Situation, place: Place) -> str:
     connections = {"fresh": " on new connections", "pooled": " on reused connections"}.get(
         incident.connection or "", ""
     )
-    is_part = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS
-    overall = f", or {percent(round(failed * extent, 2) or failed * extent)} of all probes" if is_part else ""
-    return f"{start}: {percent(failed)} of probes{' there' if place.where else ''}{connections}{overall}."
+    is_part = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
+    overall = f" ({percent(round(failed * extent, 2) or failed * extent)} of the store's total)" if is_part else ""
+    return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_part else ''}{overall}."
 
 
 def _server_facts(incident: Incident) -> Iterator[Fact]:
     """Yield what the servers' own metrics show, if they were scraped."""
     if state := _SERVERS.get(incident.servers.verdict):
         is_blocked = incident.finding == "never_arrived" and incident.servers.verdict == "ok"
-        yield Fact("Servers", "up, but requests do not reach them" if is_blocked else state)
+        yield Fact("Servers' metrics", "the servers are up, but requests do not reach them" if is_blocked else state)

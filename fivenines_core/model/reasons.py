@@ -32,7 +32,7 @@ _CHECK_DATA = "check its last deployment and its data"
 _CHECK_BACKENDS = "check the servers behind the proxy"
 _CHECK_LOAD = "check for overload, or a load balancer without healthy servers"
 _CHECK_ONE_SERVER = "check the server that rejects it; others accept it"
-_PROTECT_DATA = "stop deployments and repairs, then compare the replicas"
+_PROTECT_DATA = "stop deployments and data changes, then compare the replicas"
 
 
 def _wrong(phrase: str, step: str, setting: str = "") -> Reason:
