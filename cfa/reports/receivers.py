@@ -11,7 +11,9 @@ from cfa.config.report import Receiver
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.reports.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
 from cfa.reports.job_process import run_in_child
+from fivenines_core.model.plain_text import one_line, shorten
 
+MAX_SUBJECT_CHARS = 200
 MAX_ATTACHMENT_BYTES = 7_000_000
 """In base64, attachments of this size stay below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
 
@@ -57,11 +59,11 @@ async def deliver(
 
 def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
     """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
-    from cfa.delivery.destinations.mail import message_id, new_message, one_line  # noqa: PLC0415 -- not loaded at rest
+    from cfa.delivery.destinations.mail import message_id, new_message  # noqa: PLC0415 -- not loaded at rest
 
     text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
     mail = new_message(smtp.sender, smtp.recipients, now)
-    mail["Subject"] = one_line(f"Availability {edition.period}: {edition.headline}")
+    mail["Subject"] = shorten(one_line(f"Availability {edition.period}: {edition.headline}"), MAX_SUBJECT_CHARS)
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
     attached, bytes_left = [], MAX_ATTACHMENT_BYTES

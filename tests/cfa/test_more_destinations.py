@@ -25,6 +25,7 @@ from cfa.delivery.planning import alert_labels
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
 from cfa.messages.message import MessageContext
+from tests.cfa.channels.pages import reword
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
@@ -45,16 +46,18 @@ def written(folder: Path, text: str, name: str = "secret") -> Path:
     return path
 
 
-async def test_pagerduty_has_one_incident_from_trigger_to_resolve(tmp_path: Path) -> None:
+async def test_pagerduty_has_one_incident_from_trigger_to_resolve(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Trigger, update, acknowledgement and resolve have one dedup_key, and PagerDuty's bounds are kept."""
     receiver = Receiver(status=202)
     key = written(tmp_path, "R0UT1NG")
     async with serving(receiver.application()) as url:
         place = PagerDutyDestination("pagerduty", key, CONTEXT, url)
-        long = incident(title="x" * 3000)
+        reword(monkeypatch, title="x" * 3000)
         taken = replace(incident(), acknowledged_at=EPOCH + 5, acknowledged_by="ann")
         for one in (
-            notification(one=long),
+            notification(),
             notification("update"),
             notification("update", 2, taken),
             notification("resolve", one=OVER),
@@ -65,7 +68,7 @@ async def test_pagerduty_has_one_incident_from_trigger_to_resolve(tmp_path: Path
     assert {one["dedup_key"] for one in receiver.got} == {"i-one"}
     assert {one["routing_key"] for one in receiver.got} == {"R0UT1NG"}
     payload = receiver.got[0]["payload"]
-    assert len(payload["summary"]) <= 1024
+    assert len(payload["summary"]) == 1024
     assert (payload["severity"], payload["source"]) == ("critical", "zone az1")
     assert f"{CONSOLE}/incidents/i-one" in payload["custom_details"]["page"]
     assert receiver.got[0]["links"][0]["href"] == f"{CONSOLE}/incidents/i-one"

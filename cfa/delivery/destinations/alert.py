@@ -4,10 +4,11 @@ import datetime as dt
 import hashlib
 from typing import Any
 
-from cfa.delivery.destinations.layout import message_of, printable
 from cfa.incidents.notification import Notification
+from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view
+from fivenines_core.model.plain_text import one_line
 
 NEVER = "0001-01-01T00:00:00Z"
 """Alertmanager's end time for an alert that is still firing."""
@@ -20,9 +21,9 @@ def rfc3339(at: float) -> str:
 
 def annotations(notification: Notification, context: MessageContext) -> dict[str, str]:
     """Return the alert's annotations. ``runbook_url`` is the name that Prometheus rules conventionally use."""
-    message = message_of(notification, context)
+    message = compose(notification, context)
     return {
-        "summary": printable(notification.incident.summary),
+        "summary": one_line(notification.incident.summary),
         "title": message.title,
         "description": message.text,
         "reason": notification.reason,
@@ -67,5 +68,5 @@ def webhook_body(notification: Notification, context: MessageContext, dedup_pref
         "alerts": [entry],
         "notify": notification.notify,
         "notice": dedup_prefix + notification.key,
-        "incident": incident_view(notification.incident),
+        "incident": incident_view(notification.incident, context.inventory),
     }

@@ -6,10 +6,11 @@ import logging
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cfa.delivery.destinations.layout import message_of, printable
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import LOG, Notification
+from cfa.messages.compose import compose, heading
 from cfa.messages.message import MessageContext
+from fivenines_core.model.plain_text import one_line
 
 logger = logging.getLogger("cfa.pages")
 
@@ -52,11 +53,11 @@ def log_entry(notification: Notification, context: MessageContext) -> str:
 
     The subject is the title for services. Otherwise it is the scope, and the title follows on the next line.
     """
-    incident, message = notification.incident, message_of(notification, context)
+    incident, message = notification.incident, compose(notification, context)
     if incident.is_about_services or incident.finding == "slow":
-        return f"{message.heading} {message.title}{_stamp(notification)}\n{message.body}"
+        return f"{heading(notification)} {message.title}{_stamp(notification)}\n{message.body}"
     scope = ", ".join(f"{key.replace('_', ' ')} {value}" for key, value in incident.scope.items()) or "scope unknown"
-    return f"{message.heading} {printable(scope)}{_stamp(notification)}\n{message.title}\n{message.body}"
+    return f"{heading(notification)} {one_line(scope)}{_stamp(notification)}\n{message.title}\n{message.body}"
 
 
 def _stamp(notification: Notification) -> str:

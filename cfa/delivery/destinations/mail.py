@@ -25,12 +25,14 @@ import aiosmtplib
 
 from cfa.config.destinations import SmtpConfig
 from cfa.delivery.destinations.http import read_secret
-from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline, message_of, printable
+from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
 from cfa.delivery.destinations.mail_html import mail_html
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
+from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.model.plain_text import one_line
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
 
@@ -117,7 +119,6 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
     return {name: (response.code, response.message) for name, response in refused.items()}
 
 
-MAX_SUBJECT_CHARS = 200
 DEFAULT_REGION = "local"
 
 
@@ -154,11 +155,9 @@ def build_mail(
     if parent_ids:
         message["In-Reply-To"] = parent_ids[-1]
         message["References"] = " ".join(parent_ids)
-    content = message_of(notification, context)
+    content = compose(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
-    subject = _subject(
-        replace(content, heading=urgency, title=printable(notification.title) or content.title), labels["region"]
-    )
+    subject = _subject(replace(content, heading=urgency, title=notification.title or content.title), labels["region"])
     message["Subject"] = one_line(subject if message["Message-ID"] in root_ids else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
     message["X-Fivenines-Alert"] = notification.labels["alertname"]
@@ -211,8 +210,3 @@ def new_message(sender: str, recipients: Sequence[str], now: float) -> EmailMess
     message["Date"] = format_datetime(dt.datetime.fromtimestamp(now, tz=dt.UTC))
     message["Auto-Submitted"] = "auto-generated"
     return message
-
-
-def one_line(text: str) -> str:
-    """Collapse text to one line of limited length, because a header must not contain a line break."""
-    return " ".join(text.split())[:MAX_SUBJECT_CHARS]

@@ -8,8 +8,9 @@ phone's first screen however many services fail.
 from collections.abc import Sequence
 from html import escape
 
-from cfa.delivery.destinations.layout import Entry, Tone, shorten
+from cfa.delivery.destinations.layout import Entry, Tone
 from cfa.messages.message import Fact, Link, Message
+from fivenines_core.model.plain_text import shorten
 
 MAX_TITLE_CHARS = 200
 

@@ -8,7 +8,8 @@ A ticket has its own alias: if its incident later pages, that must be a new aler
 import html
 from typing import Literal, NamedTuple
 
-from cfa.delivery.destinations.layout import Entry, shorten
+from cfa.delivery.destinations.layout import Entry
+from fivenines_core.model.plain_text import shorten
 
 MAX_MESSAGE_CHARS, MAX_DESCRIPTION_CHARS = 130, 15_000
 TICKET_PRIORITY = 4

@@ -11,9 +11,10 @@ from typing import Any
 from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access
 from cfa.delivery.destinations.alert import rfc3339
 from cfa.delivery.destinations.http import JsonPoster, read_secret
-from cfa.delivery.destinations.layout import message_of, shorten
 from cfa.incidents.notification import Notification
+from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
+from fivenines_core.model.plain_text import shorten
 
 
 class PagerDutyDestination:
@@ -66,7 +67,7 @@ def build_event(
     notification: Notification, context: MessageContext, routing_key: str, dedup_prefix: str = ""
 ) -> dict[str, Any]:
     """Build the body of ``POST /v2/enqueue``."""
-    incident, message = notification.incident, message_of(notification, context)
+    incident, message = notification.incident, compose(notification, context)
     body: dict[str, Any] = {
         "routing_key": routing_key,
         "event_action": event_action(notification),

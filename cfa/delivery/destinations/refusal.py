@@ -3,11 +3,11 @@
 import re
 from urllib.parse import unquote
 
-from cfa.delivery.destinations.layout import printable, shorten
 from cfa.delivery.destinations.port import DeliveryFailed
+from fivenines_core.model.masking import MIN_EMBEDDED_CHARS, without_secrets
+from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_RESPONSE_CHARS = 200
-MIN_SECRET_CHARS = 4
 RETRYABLE_STATUSES = frozenset({408, 425, 429})
 """Client errors that may be gone at the next attempt."""
 
@@ -23,7 +23,5 @@ def describe(response: str, secret_url: str = "") -> str:
     """Return the start of a response on one line. Error pages often repeat the URL, so its parts are removed."""
     values = re.sub(r"\w+://|(?<=[?&])[\w+:-]+=", " ", secret_url)
     parts = {form for part in re.split(r"[\s/:@?&,]+", values) for form in (part, unquote(part))}
-    for part in sorted(parts, key=lambda part: (-len(part), part)):
-        if len(part) >= MIN_SECRET_CHARS:
-            response = response.replace(part, "***")
-    return shorten(printable(response.strip()), MAX_RESPONSE_CHARS)
+    secrets = [part for part in parts if len(part) >= MIN_EMBEDDED_CHARS]
+    return shorten(without_secrets(one_line(response), secrets), MAX_RESPONSE_CHARS)

@@ -5,10 +5,11 @@ from pathlib import Path
 
 from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.http import JsonPoster
-from cfa.delivery.destinations.layout import Entry, digest_entries, message_of
+from cfa.delivery.destinations.layout import Entry, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import MAX_DIGEST_ENTRIES, build_digest, build_message
 from cfa.incidents.notification import Notification
+from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 
 
@@ -24,7 +25,7 @@ class SlackDestination:
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Post one message. Raises ``DeliveryFailed``."""
-        await self._poster.post(build_message(Entry(notification, message_of(notification, self._context))))
+        await self._poster.post(build_message(Entry(notification, compose(notification, self._context))))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
         """Post several notifications in as few messages as Slack allows. Raises ``DeliveryFailed``."""

@@ -10,8 +10,9 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
-from cfa.delivery.destinations.layout import SYMBOLS, Entry, digest_headline, shorten
+from cfa.delivery.destinations.layout import SYMBOLS, Entry, digest_headline
 from cfa.messages.message import Fact, Link
+from fivenines_core.model.plain_text import shorten
 
 MAX_SECTION_CHARS, MAX_FIELD_CHARS, MAX_BUTTON_CHARS, MAX_URL_CHARS = 3000, 2000, 75, 3000
 ROWS_PER_SECTION = 5

@@ -3,18 +3,14 @@
 from dataclasses import replace
 from functools import cache
 
-from cfa.delivery.destinations import layout
-from cfa.messages.compose import compose
+from cfa.messages.compose import describe_incident
 from cfa.messages.message import Fact, Link, MessageContext, ServiceRow
 from tests.cfa.checks.story import Story, down
 
 CONSOLE = "https://mon.example"
 RUNBOOK = "https://wiki.example/run_book_(shop)?a=1&b=2"
 MARKUP = "@everyone <!here> <@12> <at>a</at> <b>b</b> *c* _d_ `e` [f](http://g) &lt; =1+1 {{DATE(x)}}"
-HOSTILE = f"{MARKUP}\x1b[2J\x9b\u202e\r\nPAGE x"
-SHOWN = rf"{MARKUP}\x1b[2J\x9b\u202e PAGE x"
-"""What a reader must see of :data:`HOSTILE`."""
-HOSTILE_FIELDS = 6
+MARKUP_FIELDS = 6
 
 
 @cache
@@ -40,16 +36,18 @@ def copies(notification, count):
 
 def reword(monkeypatch, **fields):
     """Replace fields in every message, whatever the wording would have been."""
-    monkeypatch.setattr(layout, "compose", lambda *arguments: replace(compose(*arguments), **fields))
+    monkeypatch.setattr(
+        "cfa.messages.compose.describe_incident", lambda *arguments: replace(describe_incident(*arguments), **fields)
+    )
 
 
-def make_hostile(monkeypatch):
-    """Put :data:`HOSTILE` into :data:`HOSTILE_FIELDS` fields of every message's body, and markup into its title."""
+def add_markup(monkeypatch):
+    """Put :data:`MARKUP` into :data:`MARKUP_FIELDS` fields of every message's body, and into its title."""
     reword(
         monkeypatch,
         title=MARKUP,
-        lead=HOSTILE,
-        services=(ServiceRow(HOSTILE, HOSTILE),),
-        facts=(Fact("Response", HOSTILE, is_quote=True), Fact(HOSTILE, HOSTILE)),
+        lead=MARKUP,
+        services=(ServiceRow(MARKUP, MARKUP),),
+        facts=(Fact("Response", MARKUP, is_quote=True), Fact(MARKUP, MARKUP)),
         runbook=Link("Runbook", RUNBOOK),
     )

@@ -13,10 +13,11 @@ from markdown_it import MarkdownIt
 
 from cfa.delivery.destinations.by_apprise import AppriseDestination
 from cfa.delivery.destinations.chat_text import Dialect, build_posts
-from cfa.delivery.destinations.layout import digest_entries, message_of
+from cfa.delivery.destinations.layout import digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.messages.compose import compose
 from cfa.messages.message import Fact
-from tests.cfa.channels.pages import HOSTILE_FIELDS, MARKUP, SHOWN, copies, make_hostile, outage, reword
+from tests.cfa.channels.pages import MARKUP, MARKUP_FIELDS, add_markup, copies, outage, reword
 from tests.cfa.channels.services import Services
 from tests.cfa.shell_world import serving
 from tests.ports import free_port
@@ -71,7 +72,7 @@ def displayed(name, text):
 @pytest.mark.parametrize("name", CHATS)
 async def test_a_page_is_one_message_with_its_headline_once(services, deliver, name):
     page, *_, context = outage()
-    message = message_of(page, context)
+    message = compose(page, context)
     await deliver(name, page)
     (text,) = services.texts
     shown = displayed(name, text)[1]
@@ -82,11 +83,11 @@ async def test_a_page_is_one_message_with_its_headline_once(services, deliver, n
 
 @pytest.mark.parametrize("name", CHATS)
 async def test_markup_and_mentions_stay_text(services, deliver, monkeypatch, name):
-    make_hostile(monkeypatch)
+    add_markup(monkeypatch)
     await deliver(name, outage()[0])
     (text,) = services.texts
     tags, shown = displayed(name, text)
-    assert shown.count(SHOWN) == HOSTILE_FIELDS
+    assert shown.count(MARKUP) == 1 + MARKUP_FIELDS
     assert f"PAGE {MARKUP}" in shown
     assert tags <= {"p", "strong", "a"}
     assert not re.search(r"@\w", text)
@@ -202,11 +203,11 @@ async def test_only_a_missing_alert_needs_no_closing(services, deliver):
 
 
 async def test_opsgenie_shows_markup_as_text_within_its_limits(services, deliver, monkeypatch):
-    make_hostile(monkeypatch)
+    add_markup(monkeypatch)
     await deliver("opsgenie", outage()[0])
     reword(monkeypatch, title="&" * 200, lead="<" * 20_000)
     await deliver("opsgenie", *copies(outage()[0], 1))
     hostile, long = services.alerts
     assert "<" not in hostile["message"] + hostile["description"]
-    assert html.unescape(hostile["description"]).count(SHOWN) == HOSTILE_FIELDS
+    assert html.unescape(hostile["description"]).count(MARKUP) == MARKUP_FIELDS
     assert long["message"].endswith("&amp;…")

@@ -1,4 +1,4 @@
-"""Mail, Slack, PagerDuty, webhook and log: each lays out the whole message, and hostile text stays text."""
+"""Mail, Slack, PagerDuty, webhook and log: each lays out the whole message, and markup stays text."""
 
 import html
 import re
@@ -9,26 +9,26 @@ import pytest
 from aiohttp import web
 
 from cfa.delivery.destinations.alert import webhook_body
-from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline, message_of
+from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
 from cfa.delivery.destinations.log import LogDestination, log_entry
 from cfa.delivery.destinations.mail import build_digest, build_mail
 from cfa.delivery.destinations.pagerduty import build_event
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack import SlackDestination
 from cfa.delivery.destinations.slack_message import build_message
+from cfa.messages.compose import compose
 from cfa.messages.message import Fact, ServiceRow
 from cfa.messages.view import incident_view
 from tests.cfa.channels.pages import (
-    HOSTILE,
-    HOSTILE_FIELDS,
     MARKUP,
+    MARKUP_FIELDS,
     RUNBOOK,
-    SHOWN,
+    add_markup,
     copies,
-    make_hostile,
     outage,
     reword,
 )
+from tests.cfa.messages.test_golden import CHANNELS
 from tests.cfa.shell_world import Receiver, serving
 from tests.dashboards.browser import browser
 
@@ -57,12 +57,12 @@ def elements(value, *kinds):
 
 
 def slack_message(notification, context):
-    return build_message(Entry(notification, message_of(notification, context)))
+    return build_message(Entry(notification, compose(notification, context)))
 
 
 def test_a_mail_has_its_headline_once_in_each_part():
     page, *_, context = outage()
-    message = message_of(page, context)
+    message = compose(page, context)
     subject, text, document = parts(build_mail(page, context, *ENVELOPE))
     assert subject == f"PAGE {page.title}"
     assert text == f"{message.text}\n"
@@ -81,7 +81,7 @@ def test_a_mail_digest_holds_every_message():
     notifications = [resolve, *copies(page, 2)]
     subject, text, document = parts(build_digest(notifications, context, *ENVELOPE))
     assert subject.startswith("PAGE (+2 more) ")
-    assert all(message_of(notification, context).text in text for notification in notifications)
+    assert all(compose(notification, context).text in text for notification in notifications)
     assert re.findall(r"<h1.*?<span.*?>(\w+)", document) == ["PAGE", "PAGE", "RESOLVED"]
 
 
@@ -95,12 +95,12 @@ def test_a_digest_never_ends_an_incident_that_has_returned():
     assert digest_headline(ended).message.heading == "RESOLVED (+2 more)"
 
 
-def test_hostile_text_stays_text_in_a_mail(monkeypatch):
-    make_hostile(monkeypatch)
+def test_markup_stays_text_in_a_mail(monkeypatch):
+    add_markup(monkeypatch)
     page, *_, context = outage()
     subject, text, document = parts(build_mail(replace(page, title="a\r\nBcc: b\x1b"), context, *ENVELOPE))
-    assert subject == r"PAGE a Bcc: b\x1b"
-    assert text.count(SHOWN) == text_of(document).count(SHOWN) == HOSTILE_FIELDS
+    assert subject == "PAGE a Bcc: b"
+    assert text.count(MARKUP) == text_of(document).count(MARKUP) == 1 + MARKUP_FIELDS
     assert f"PAGE {MARKUP}" in text_of(document)
 
 
@@ -123,18 +123,18 @@ async def test_the_link_is_on_the_first_screen_of_a_phone(monkeypatch):
 
 def test_slack_has_the_headline_once_and_a_button_for_each_link():
     page, *_, context = outage(services=10)
-    message, body = message_of(page, context), slack_message(page, context)
+    message, body = compose(page, context), slack_message(page, context)
     texts = [element["text"] for element in elements(body["blocks"], "plain_text", "mrkdwn", "text")]
     assert [message.first_line in text for text in texts] == [True] + [False] * (len(texts) - 1)
     assert all(row.text in texts for row in message.services)
     assert [button["url"] for button in elements(body, "button")] == [message.link.url, RUNBOOK]
 
 
-def test_hostile_text_reaches_only_elements_that_slack_does_not_parse(monkeypatch):
-    make_hostile(monkeypatch)
+def test_markup_reaches_only_elements_that_slack_does_not_parse(monkeypatch):
+    add_markup(monkeypatch)
     page, *_, context = outage()
     body = slack_message(page, context)
-    assert [element["text"] for element in elements(body, "plain_text", "text")].count(SHOWN) == HOSTILE_FIELDS
+    assert [element["text"] for element in elements(body, "plain_text", "text")].count(MARKUP) == MARKUP_FIELDS
     assert not list(elements(body, "mrkdwn"))
     assert "<" not in body["text"]
     assert body["mrkdwn"] is False
@@ -177,35 +177,59 @@ async def test_a_slack_digest_is_split_and_a_refusal_names_what_arrived(tmp_path
 
 
 def test_pagerduty_gets_a_field_for_each_fact(monkeypatch):
-    facts = (Fact("Response", HOSTILE, is_quote=True), Fact("Note", "one"), Fact("Note", "two"))
-    reword(monkeypatch, title=HOSTILE, facts=facts)
+    facts = (Fact("Response", MARKUP, is_quote=True), Fact("Note", "one"), Fact("Note", "two"))
+    reword(monkeypatch, title=MARKUP, facts=facts)
     page, *_, context = outage()
     event = build_event(page, context, "key")
     details = event["payload"]["custom_details"]
-    assert event["payload"]["summary"] == details["Response"] == SHOWN
+    assert event["payload"]["summary"] == details["Response"] == MARKUP
     assert details["Note"] == "one\ntwo"
     assert details.items() >= page.labels.items()
     assert [link["href"] for link in event["links"]] == [RUNBOOK, context.incident_url(page.incident.id)]
 
 
 def test_a_webhook_gets_the_message_in_its_annotations(monkeypatch):
-    make_hostile(monkeypatch)
+    add_markup(monkeypatch)
     page, *_, context = outage()
     body = webhook_body(page, context)
     annotations = body["commonAnnotations"]
     assert (annotations["title"], annotations["runbook_url"]) == (MARKUP, RUNBOOK)
     assert annotations["summary"] == page.incident.summary
-    assert annotations["description"].count(SHOWN) == HOSTILE_FIELDS
-    assert body["incident"] == incident_view(page.incident)
+    assert annotations["description"].count(MARKUP) == 1 + MARKUP_FIELDS
+    assert body["incident"] == incident_view(page.incident, context.inventory)
 
 
-def test_hostile_text_cannot_forge_an_entry_in_the_log(monkeypatch):
-    make_hostile(monkeypatch)
+def test_the_first_line_of_the_log_keeps_its_shape(monkeypatch):
+    add_markup(monkeypatch)
     page, *_, context = outage()
     first, *rest = log_entry(page, context).splitlines()
     assert re.fullmatch(rf"PAGE {re.escape(MARKUP)} · \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\dZ · {page.key}", first)
-    assert not any(line.startswith("PAGE") for line in rest)
-    assert "".join(rest).count(SHOWN) == HOSTILE_FIELDS
+    assert "\n".join(rest) == compose(page, context).body
+
+
+@pytest.mark.parametrize("channel", CHANNELS)
+def test_escape_codes_and_line_breaks_reach_no_channel(channel):
+    """They are in a service's title, in its response, and in an operator's name and note."""
+    hostile = "marker\x1b[2J\x9b0m\u202e\r\nPAGE forged"
+    page, update, _, context = outage()
+    shop = replace(context.inventory.services["shop"], title=hostile)
+    context = replace(context, inventory=replace(context.inventory, services={"shop": shop}))
+    incident = replace(
+        update.incident,
+        acknowledged_by=hostile,
+        examples=tuple(replace(example, body=hostile) for example in update.incident.examples),
+        timeline=tuple(replace(entry, note=hostile) for entry in update.incident.timeline),
+    )
+    text = CHANNELS[channel]([replace(page, incident=incident, at=update.at, title=hostile)], context)
+    assert "marker" in text
+    assert not re.search(r"[\x1b\x9b\u202e\r]|\\u001b|(\n|\\n)PAGE forged", text)
+
+
+def test_an_end_without_a_measured_recovery_is_not_green(monkeypatch):
+    _, _, resolve, context = outage()
+    assert digest_entries([resolve], context)[0].tone == "success"
+    reword(monkeypatch, is_all_clear=False)
+    assert digest_entries([resolve], context)[0].tone == "info"
 
 
 async def test_the_log_detects_a_duplicate_whose_title_has_changed(monkeypatch, tmp_path):
