@@ -19,7 +19,8 @@ from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, R
 from cfa.incidents.incident import Severity
 from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute, MuteKind
-from cfa.messages.view import incident_view
+from cfa.messages.message import MessageContext
+from cfa.messages.view import incident_view, message_view
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.time_zones import canonical_time_zone
 
@@ -97,14 +98,19 @@ class OperatorApi:
         body = await _parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
         await self._submit(OperatorAction(kind=kind, by=body.by, subject=request.match_info["id"], text=body.text))
-        return json_response(await self._incident_json(request.match_info["id"]))
+        return json_response(await self.incident_json(request.match_info["id"]) or {})
 
-    async def _incident_json(self, incident_id: str) -> dict[str, Any]:
+    async def incident_json(self, incident_id: str) -> dict[str, Any] | None:
+        """Return one incident in its current state, with its ``message``; None if there is no such incident."""
         live = next(
             (candidate for candidate in self._engine.evaluator.incidents() if candidate.id == incident_id), None
         )
         incident = live or await self._store.run(self._store.incident, incident_id)
-        return {} if incident is None else incident_view(incident)
+        if incident is None:
+            return None
+        config = self._engine.config
+        context = MessageContext(config.console_url, config.inventory)
+        return incident_view(incident, config.inventory) | message_view(incident, context, self._engine.now())
 
     async def _create_mute(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/silences`` and ``/v1/maintenance``."""

@@ -184,18 +184,16 @@ class Api:
         live = [incident for incident in evaluated if incident.closed_at is None or incident.closed_at >= since]
         by_id = {incident.id: incident for incident in (*stored, *live)}
         newest = sorted(by_id.values(), key=lambda incident: (incident.opened_at, incident.id), reverse=True)
-        return [incident_view(incident) for incident in newest if state in ("all", incident.state)]
+        inventory = self._engine.config.inventory
+        return [incident_view(incident, inventory) for incident in newest if state in ("all", incident.state)]
 
     async def incident(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/incidents/ID``."""
         incident_id = request.match_info["id"]
-        live = next(
-            (candidate for candidate in self._engine.evaluator.incidents() if candidate.id == incident_id), None
-        )
-        incident = live or await self._store.run(self._store.incident, incident_id)
+        incident = await self.operators.incident_json(incident_id)
         if incident is None:
             raise web.HTTPNotFound(text=f"no incident {incident_id}")
-        return json_response((await self._with_recipients([incident_view(incident)]))[0])
+        return json_response((await self._with_recipients([incident]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Add the field ``told`` to each incident: the destinations notified of it, not counting the log."""

@@ -18,6 +18,7 @@ def matches_search(incident: Incident, text: str) -> bool:
             for example in incident.examples
             for part in (example.address, example.asked, example.status, example.detail, example.request_id)
         ),
+        *(example.body for example in incident.examples),
         *(part for entry in incident.timeline for part in (entry.by, entry.note)),
     ]
     haystack = _normalize(" ".join(str(part) for part in fields if part))
