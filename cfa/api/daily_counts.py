@@ -60,7 +60,7 @@ class DailyCounts:
         points: dict[str, list[Point]] = {name: [] for name in names}
         for point in (point for result in results for point in result or ()):
             points[by_ledger_name[point.service]].append(point)
-        self._counts |= {name: _sum_by_day(own) for name, own in points.items()}
+        self._counts |= {name: _sum_by_day(own, calendar) for name, own in points.items()}
 
     async def _read(self, url: str, names: Collection[str], calendar: Calendar) -> list[Point] | None:
         client = CollectorClient(url, self._config.collector_token_file, self._tls)
@@ -78,12 +78,13 @@ class DailyCounts:
         return points
 
 
-def _sum_by_day(points: Sequence[Point]) -> CountsByDay:
+def _sum_by_day(points: Sequence[Point], calendar: Calendar) -> CountsByDay:
     """Sum one service's points. Only the best source counts: canaries if there are any, otherwise request counters."""
     source = min((point.source for point in points), default=None)
     counts: dict[int, tuple[int, int]] = {}
     for point in points:
         if point.source == source:
-            good, bad = counts.get(point.start, (0, 0))
-            counts[point.start] = (good + point.counts[0], bad + point.counts[1])
+            day = calendar.midnight_before(point.start)
+            good, bad = counts.get(day, (0, 0))
+            counts[day] = (good + point.counts[0], bad + point.counts[1])
     return counts

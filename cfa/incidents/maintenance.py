@@ -15,7 +15,8 @@ from cfa.incidents.silence import Mute
 class Window:
     """One occurrence of a maintenance ``mute``, which was created by the action with this ``number``.
 
-    ``start`` and ``planned_end`` are its scheduled times. A repeating window is announced when the previous one ends.
+    ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier if an operator ended it, and before ``start``
+    if it was cancelled. A repeating window is announced when the previous one ends.
     """
 
     mute: Mute
@@ -23,11 +24,7 @@ class Window:
     announced_at: float
     start: float
     planned_end: float
-
-    @property
-    def end(self) -> float:
-        """The time at which it ends or was ended by an operator; before its start if it was cancelled."""
-        return min(self.planned_end, self.mute.over_at)
+    end: float
 
     def has_started(self, at: float) -> bool:
         """Return whether the window is in progress or completed at ``at``."""
@@ -79,7 +76,12 @@ def _occurrences(mute: Mute, number: int, created_at: float, since: float, at: f
     while True:
         current = mute.window(announced_at + 0.001)  # past the previous end, whatever the rounding
         yield Window(
-            mute=mute, number=number, announced_at=announced_at, start=current.starts_at, planned_end=current.ends_at
+            mute=mute,
+            number=number,
+            announced_at=announced_at,
+            start=current.starts_at,
+            planned_end=current.ends_at,
+            end=min(current.ends_at, mute.over_at),
         )
         announced_at = current.ends_at if mute.repeat else inf
         if announced_at > at or announced_at >= mute.over_at:

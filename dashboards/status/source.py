@@ -17,7 +17,7 @@ from fivenines_core.wire.public_status import Service, Summary
 
 logger = logging.getLogger("dashboards")
 
-CACHE_SECONDS = 1.0
+CACHE_SECONDS = 2.0
 TIMEOUT_SECONDS = 4.0
 
 

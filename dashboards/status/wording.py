@@ -107,12 +107,14 @@ class Wording:
         """Return a line for each outage. Services share a line if their times read the same."""
         by_text: dict[str, list[str]] = {}
         for outage in incident.outages:
-            text = f"Since {self.time(outage.started_at)}"
+            text = f"since {self.time(outage.started_at)}"
             if outage.ended_at is not None:
-                text = f"{self.span(outage.started_at, outage.ended_at)} ({duration(outage.duration_seconds or 0.0)})"
+                text = f"lasted {duration(outage.duration_seconds or 0.0)}, {self.span(outage.started_at, outage.ended_at)}"
             by_text.setdefault(text, []).append(outage.service)
         lines = [
-            text if set(services) == set(incident.services) else f"{self.names(dict.fromkeys(services))}: {text}"
+            text[0].upper() + text[1:]
+            if set(services) == set(incident.services)
+            else f"{self.names(dict.fromkeys(services))}: {text}"
             for text, services in by_text.items()
         ]
         if len(lines) > MAX_OUTAGE_LINES:

@@ -7,6 +7,8 @@ from zoneinfo import ZoneInfo
 import aiohttp
 import pytest
 
+from cfa.api.daily_counts import DailyCounts
+from cfa.api.public.days import Calendar
 from cfa.engine.state.database import RETENTION_SECONDS, Commit, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
@@ -67,6 +69,17 @@ async def test_the_days_add_up_all_ledgers_in_the_time_zone(tmp_path):
             days = await eventually(days_with_data, 120)
     today = datetime.fromtimestamp(now, ZoneInfo(zone)).date().isoformat()
     assert days == [{"date": today, "state": "degraded", "availability": 0.9}]
+
+
+@pytest.mark.slow
+async def test_the_ledger_can_be_read_for_days_on_which_the_clocks_change(tmp_path):
+    now = time.time()
+    start = int(now) // 300 * 300 - 20 * 3600
+    calendar = Calendar((), (start - 23 * 3600, start, start + 25 * 3600))
+    async with collector(tmp_path / "a") as ledger:
+        await post(ledger, 1, now, 10, 1)
+        counts = DailyCounts(config_for(tmp_path, ledger.base), "store", None)
+        assert await eventually(lambda: counts.get(["shop"], calendar), 120) == {"shop": {start: (10, 1)}}
 
 
 def test_the_journal_keeps_a_repeating_window_for_as_long_as_it_matters(tmp_path):

@@ -83,7 +83,7 @@ async def test_the_page_shows_titles_local_times_updates_and_maintenance(story):
     facts += ("Tue 25 Nov 03:01 – 04:01 CET", "Repeats weekly", "New <database>", "<script>alert(1)</script>")
     assert [fact for fact in facts if fact not in unescape(during)] == []
     assert [text for text in ("<script>alert", "<database>", "\x1b", "vault") if text in during] == []
-    assert f"({duration(story.stored[story.incident_id].duration_seconds)})" in after
+    assert f"Lasted {duration(story.stored[story.incident_id].duration_seconds)}," in after
     assert "All services are operational" in after
 
 

@@ -24,9 +24,16 @@ class Calendar:
     midnights: tuple[int, ...]
 
     def ranges(self) -> list[range]:
-        """Return the days' starts in runs of equal length; a day on which the clocks change is a run of its own."""
-        runs = (list(days) for _, days in groupby(pairwise(self.midnights), key=lambda day: day[1] - day[0]))
-        return [range(run[0][0], run[-1][1], run[0][1] - run[0][0]) for run in runs]
+        """Cover the days with runs of equal steps, for the ledger. Its steps are at most 24 hours: a longer day has two."""
+        ranges = []
+        for seconds, run in groupby(pairwise(self.midnights), key=lambda day: day[1] - day[0]):
+            days = list(run)
+            ranges.append(range(days[0][0], days[-1][1], seconds if seconds <= 86_400 else seconds // 2))
+        return ranges
+
+    def midnight_before(self, at: float) -> int:
+        """Return the start of the day that contains ``at``."""
+        return self.midnights[bisect_right(self.midnights, at) - 1]
 
     def touched_by(self, spans: Iterable[Span]) -> set[int]:
         """Return the indexes of the days that overlap one of the spans."""

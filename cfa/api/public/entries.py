@@ -30,14 +30,13 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], region: str) -
     updates = incident.public_updates
     if not spans and not updates:
         return None
-    shown = [impact for impact in impacts if impact.is_outage and impact.unplanned]
-    is_ongoing = any(impact.is_ongoing for impact in shown) if shown else any(impact.is_open for impact in impacts)
+    shown = [impact for impact in impacts if impact.is_outage and impact.unplanned] or impacts
     changes = [entry.at for entry in incident.timeline if entry.event not in _PRIVATE_EVENTS]
     changes += [at for start, end, _ in spans for at in (start, end) if at < inf]
     return public.Incident(
         id=_public_id(region, incident.id),
-        state="ongoing" if is_ongoing else "resolved",
-        services=tuple(impact.service for impact in shown or impacts),
+        state="ongoing" if any(impact.is_open for impact in shown) else "resolved",
+        services=tuple(impact.service for impact in shown),
         started_at=moment(min(spans)[0] if spans else incident.outages()[0][0]),
         updated_at=moment(max(changes)),
         outages=tuple(_outage(*span) for span in sorted(spans, key=lambda span: -span[0])),

@@ -50,12 +50,12 @@ def impact_of(
     is_open = outages[-1][1] == inf
     if not affects_customers(incident) or incident.folded_into:
         return Impact(service=service, is_outage=False, is_open=is_open)
-    whole_service = expand_scope({"service": service})
-    failing = expand_scope({"service": service, **part.scope} if part else incident.scope)
     planned = []
     for window in windows:
-        if window.end <= outages[0][0] or window.start >= outages[-1][1]:
+        if window.start >= outages[-1][1] or window.end <= outages[0][0]:
             continue
+        whole_service = expand_scope({"service": service})
+        failing = expand_scope({"service": service, **part.scope} if part else incident.scope)
         if window.mute.applies_to(incident.severity, incident.operations, whole_service):
             planned.append((window, window.end))
         elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):

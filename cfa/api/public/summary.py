@@ -1,7 +1,7 @@
 """Assemble the status page's summary of the published services at one moment (pure)."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import date, datetime
 from fnmatch import fnmatchcase
 from typing import Any
@@ -16,6 +16,7 @@ from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog, Window
+from cfa.incidents.silence import Mute
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.service_points import MAX_SERVICES
 
@@ -94,16 +95,21 @@ class SummaryBuilder:
             maintenance=self._maintenance(announced),
         )
 
-    def _announced(self, windows: Iterable[Window]) -> list[tuple[Window, list[str]]]:
-        """Pair each public window with its services: none for shared infrastructure, such as a zone."""
-        announced, services = [], [name for name in self._names if name != self._catalogue.store]
-        for window in windows:
-            scope = self._evaluator.triage.expand_scope(window.mute.scope)
-            pattern = scope.get("service")
-            names = [name for name in services if pattern and fnmatchcase(name, pattern)]
-            if (names or not pattern) and fnmatchcase(self._region, scope["region"]):
-                announced.append((window, names))
-        return announced
+    def _announced(self, windows: Sequence[Window]) -> list[tuple[Window, list[str]]]:
+        """Pair each public window with its services."""
+        series = {window.number: window.mute for window in windows}
+        services = {number: self._services_under(mute) for number, mute in series.items()}
+        return [(window, names) for window in windows if (names := services[window.number]) is not None]
+
+    def _services_under(self, mute: Mute) -> list[str] | None:
+        """Return the published services that a window names: none if it is for a zone, and None if it is not public."""
+        scope = self._evaluator.triage.expand_scope(mute.scope)
+        if not fnmatchcase(self._region, scope["region"]):
+            return None
+        if "service" not in scope:
+            return []
+        names = (name for name in self._names if name != self._catalogue.store)
+        return [name for name in names if fnmatchcase(name, scope["service"])] or None
 
     def _maintenance(self, announced: Sequence[tuple[Window, list[str]]]) -> tuple[public.Maintenance, ...]:
         """Return the current and future windows, and then recent ones: only the latest of each repeating series."""
