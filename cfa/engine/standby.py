@@ -208,7 +208,9 @@ class PairMember(Collector):
 
         async def incidents(_: web.Request) -> web.Response:
             stored = await self._store.run(self._store.incidents)
-            return web.json_response({"incidents": [incident_view(incident) for incident in stored]})
+            return web.json_response(
+                {"incidents": [incident_view(incident, self._config.inventory) for incident in stored]}
+            )
 
         async def gate(_: web.Request) -> web.Response:
             reason = f"this alarm engine is the standby; ask the active one at {without_secrets(self._pair.peer)}"

@@ -12,6 +12,7 @@ from typing import Any, Literal, Self
 import msgspec
 
 Severity = Literal["watch", "ticket", "page"]
+Span = tuple[float, float]
 Side = Literal["client", "server", "both"]
 EventName = Literal[
     "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted",
@@ -144,7 +145,10 @@ class RecoveryEvidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Episode:
-    """An earlier open period of an incident that was reopened because its scope failed again soon after closing."""
+    """An earlier open period of an incident that was reopened because its scope failed again soon after closing.
+
+    ``outages`` holds the start and end of each service's own failures, if the incident is about checks.
+    """
 
     opened_at: float
     first_failure_at: float
@@ -152,6 +156,7 @@ class Episode:
     closed_at: float
     closed_reason: str
     ended_at: float | None = None
+    outages: dict[str, tuple[Span, ...]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -181,6 +186,7 @@ class AffectedService:
     ``reason`` is its most frequent failure reason, with the HTTP ``status`` if there was one. ``address`` is the
     ``IP:port`` of its failures if they all have the same, and ``locations`` saw them. ``healthy_checks`` and
     ``healthy_addresses`` have succeeded since it began to fail, and ``healthy_locations`` have seen only successes.
+    ``earlier`` holds the start and end of its previous failures while other services kept the incident open.
     """
 
     service: str
@@ -200,6 +206,7 @@ class AffectedService:
     healthy_checks: tuple[str, ...] = ()
     healthy_addresses: tuple[str, ...] = ()
     healthy_locations: tuple[str, ...] = ()
+    earlier: tuple[Span, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -281,13 +288,16 @@ class Incident:
     def outages(self, service: str | None = None) -> list[tuple[float, float | None]]:
         """Return the start and end of each episode, oldest first. The end is None while it lasts.
 
-        For one ``service`` of several that failed together, the latest episode has that service's own times.
+        For one ``service`` of several that failed together, these are that service's own times.
         """
-        earlier = [(episode.first_failure_at, episode.ended_at or episode.closed_at) for episode in self.earlier]
+        spans: list[tuple[float, float | None]] = []
+        for episode in self.earlier:
+            whole = [(episode.first_failure_at, episode.ended_at or episode.closed_at)]
+            spans += episode.outages.get(service, ()) if service and episode.outages else whole
         own = next((part for part in self.affected if part.service == service), None)
         if own is None or own.since is None or len(self.affected) == 1:
-            return [*earlier, (self.first_failure_at, self.ended_at)]
-        return [*earlier, (own.since, own.until or self.ended_at)]
+            return [*spans, (self.first_failure_at, self.ended_at)]
+        return [*spans, *own.earlier, (own.since, own.until or self.ended_at)]
 
     @property
     def public_updates(self) -> list[TimelineEntry]:

@@ -106,7 +106,9 @@ def _summary_line(overview: dict[str, Any], *, monitoring_ok: bool) -> Text:
     counts, open_count = {state: n for state, n in overview["counts"].items() if n}, overview["incidents_open"]
     worst = next(iter(counts), "unknown")
     worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
-    prefix = "All healthy: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
+    prefix = (
+        "All healthy: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
+    )
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
     sign, style = _STATES[worst]
     at = local_time(overview["at"], overview.get("time_zone", "UTC"))

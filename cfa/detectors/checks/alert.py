@@ -121,7 +121,8 @@ class Alert(msgspec.Struct, kw_only=True):
 
     ``incident_id`` is set once the alert belongs to an incident. ``is_return`` marks an outage that came back soon
     after it was resolved and has not paged again. ``ended_at`` is the time from which the service was up again, and
-    ``end_reason`` says why the alert ended. ``note`` is a remark for the message.
+    ``end_reason`` says why the alert ended. ``note`` is a remark for the message. ``earlier`` holds the start
+    and end of the service's previous alerts in the same open incident.
     """
 
     service: str
@@ -145,6 +146,7 @@ class Alert(msgspec.Struct, kw_only=True):
     ended_at: float | None = None
     end_reason: str = ""
     note: str = ""
+    earlier: list[tuple[float, float]] = []
 
     @property
     def key(self) -> str:

@@ -46,6 +46,7 @@ def affected_service(alert: Alert) -> AffectedService:
         note=alert.note,
         since=alert.started_at,
         until=alert.ended_at,
+        earlier=tuple(alert.earlier),
     )
 
 

@@ -315,10 +315,13 @@ def _by_incident(alerts: Iterable[Alert]) -> dict[str, list[Alert]]:
 
 def _add_members(group: Group, alerts: list[Alert], members: dict[str, list[Alert]]) -> list[Alert]:
     """Assign alerts to a group, and return all of its open alerts."""
-    services = {alert.service for alert in alerts}
-    group.ended = [alert for alert in group.ended if alert.service not in services]
+    ended = {alert.service: alert for alert in group.ended}
     for alert in alerts:
         alert.incident_id = group.incident.id
+        if previous := ended.pop(alert.service, None):
+            alert.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or alert.started_at)]
+            alert.counts.planned_failures += previous.counts.planned_failures  # the incident's cost includes both
+    group.ended = list(ended.values())
     members.setdefault(group.incident.id, []).extend(alerts)
     return members[group.incident.id]
 

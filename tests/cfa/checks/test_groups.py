@@ -4,6 +4,7 @@ import pytest
 
 from cfa.messages.titles import title_of
 from tests.cfa.checks.story import Story, down
+from tests.cfa.world import START
 
 
 def team(name: str) -> dict:
@@ -148,3 +149,23 @@ def test_a_service_that_became_due_during_its_maintenance_pages_its_team_afterwa
     story.maintain("shop", 80)
     story.run(90, down("shop"))
     assert story.messages("shop-webhook") == [("trigger", 91)]
+
+
+def test_each_service_of_a_group_keeps_the_times_of_its_own_outages() -> None:
+    """One returns while the incident is open, and another joins only after it was reopened."""
+    story = Story({"db": {}, "shop": {"needs": "db"}, "api": {"needs": "db"}})
+    for seconds, failing in (
+        (20, ("db", "shop")),
+        (20, ("db",)),
+        (20, ("db", "shop")),
+        (620, ()),
+        (125, ("db", "shop")),
+        (5, ("db", "shop", "api")),
+    ):
+        story.run(seconds, down(*failing))
+    (incident,) = story.evaluator.incidents()
+    spans = {
+        name: [(int(start - START), end and int(end - START)) for start, end in incident.outages(name)]
+        for name in incident.services
+    }
+    assert spans == {"db": [(0, 60), (680, None)], "shop": [(0, 20), (40, 60), (680, None)], "api": [(805, None)]}
