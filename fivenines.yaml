@@ -407,6 +407,8 @@ console:
   # Region → console URL, for the links in the header, and this console's region; `fivenines up` fills these in.
   regions: {}
   region: null
+  # Whether the home page says how to start a drill; `fivenines up` turns it on with the bundled store.
+  show_drills: false
   # The heading of /status, the page for your customers.
   status_title: Service status
   # The services that /status shows, without a login; empty: all services, behind the login if there is one.

@@ -21,7 +21,7 @@ ROUNDS = 15
 PAUSE_SECONDS = 0.6
 """Longer than the console and the alarm engine keep an answer."""
 PAGES = {
-    "first_screen": ("/", "row hurt"),
+    "first_screen": ("/", "row failing"),
     "search": ("/?q=099", "of 120"),
     "service": ("/services/service-00042", "Over time"),
 }

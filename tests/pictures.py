@@ -37,7 +37,7 @@ def draw_console(address: str, file: Path, **options: Any) -> None:
 PICTURES: dict[str, Callable[[Path], None]] = {
     "console": partial(draw_console, "/", viewport=DESKTOP),
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
-    "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 820}),
+    "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 900}),
     "report": sample_report.draw,
     "board": draw_board,
 }

@@ -193,6 +193,7 @@ class Api:
         incident = await self.operators.incident_json(incident_id)
         if incident is None:
             raise web.HTTPNotFound(text=f"no incident {incident_id}")
+        incident["services"] = self.services.catalogue.services_of(Incident.from_json(incident))
         return json_response((await self._with_recipients([incident]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:

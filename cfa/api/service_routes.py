@@ -107,7 +107,8 @@ class ServicesApi:
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))
         limit = parse_page(request).stop if request.query.get("limit") else None
         detail = service_detail(self._engine.evaluator, self.catalogue, board, matches[0], limit)
-        return json_response(detail | blips_view([blip for blip in await self._blips() if name in blip.services]))
+        blips = [blip for blip in await self._blips() if name in blip.services]
+        return json_response(detail | blips_view(blips, self._engine.config.inventory))
 
     async def blip_counts(self) -> Counter[str]:
         """Return the number of blips of the last 30 days by service."""
@@ -159,7 +160,7 @@ class ServicesApi:
     async def _incidents_json(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:
         recipients = await self._store.run(self._store.recipients, [incident.id for incident in incidents])
         return [
-            incident_view(incident)
+            incident_view(incident, self._engine.config.inventory)
             | {"told": recipients[incident.id], "services": self.catalogue.services_of(incident)}
             for incident in incidents
         ]

@@ -30,6 +30,9 @@ class ConsoleConfig(Frozen):
     regions: dict[str, Annotated[str, Field(pattern="^https?://")]] = Field(
         {}, description="Maps each region to the URL of its console, for the links in the page header."
     )
+    show_drills: bool = Field(
+        False, description="Whether the home page says how to start a drill. It is turned on with the bundled store."
+    )
     status_title: str = Field("Service status", description="The heading of the /status page.")
     public_services: tuple[str, ...] = Field(
         (),

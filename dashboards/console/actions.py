@@ -1,4 +1,4 @@
-"""Forward operators' actions (acknowledge, note, resolve, silence) from the console to the alarm engine (shell).
+"""Forward operators' actions (acknowledge, note, resolve, publish, silence) from the console to the alarm engine (shell).
 
 The alarm engine checks the operator's token. The console itself has no write access, and no cookie or login grants any,
 so a cross-site request has no credentials to abuse.
@@ -32,7 +32,9 @@ class ActionRoutes:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the action routes."""
-        router.add_post("/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve}", self._on_incident)
+        router.add_post(
+            "/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve|publish|retract}", self._on_incident
+        )
         router.add_post("/api/{kind:silences|maintenance}", self._create_mute)
         router.add_post("/api/{kind:silences|maintenance}/{id:[^/]+}/end", self._end_mute)
 

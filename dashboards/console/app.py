@@ -67,7 +67,7 @@ class Console:
         """Build the aiohttp application with all routes."""
         app = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
         app.on_response_prepare.append(_add_default_headers)
-        renderer, histories = Renderer(self._config), HistoryCache(self._engine)
+        renderer, histories = Renderer(self._config, self._engine), HistoryCache(self._engine)
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
         StatusPage(self._config, self._engine.get).add_routes(app.router)
@@ -153,7 +153,7 @@ def _not_ready_reason(response: EngineResponse) -> str:
         reason = msgspec.json.decode(response.body, type=dict[str, object]).get("reason")
     except msgspec.DecodeError:
         reason = None
-    return str(reason) if reason else f"The alarm engine answered {response.status}"
+    return str(reason) if reason else f"The alarm engine responded with HTTP {response.status}"
 
 
 async def run(

@@ -17,21 +17,22 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from dashboards.console.incident import title_of
 from dashboards.console.overview import STALE_AFTER_SECONDS
-from dashboards.console.payloads import Cell, Incident, Status, service_title
+from dashboards.console.payloads import Cell, Incident, Status
 
 JUST_CLOSED_SECONDS = 60.0
 """The matrix covers the last minute, so its failures are attributed to an incident that closed within this time."""
 
 MIN_UNANSWERED_PROBES = 20
-"""The probes in the last minute needed to report "never answered". With fewer, the canaries may have just started."""
+"""The probes in the last minute needed to report "never responded". With fewer, the canaries may have just started."""
 
 
 @dataclass(frozen=True, slots=True)
 class Banner:
     """The status line's text and style.
 
-    ``mood`` is ``well`` (healthy), ``hurt`` (failing), ``warn`` (a problem without known impact) or ``blind`` (no
+    ``mood`` is ``healthy``, ``failing``, ``warn`` (a problem without known impact) or ``unknown`` (no
     data).
     """
 
@@ -49,11 +50,11 @@ def choose_banner(
 ) -> Banner:
     """Return the banner for the current state. ``problem`` explains why the alarm engine's response is missing."""
     if problem is not None or status is None:
-        return Banner("blind", "?", "No alarm engine", f"{problem or 'Not asked yet'}. The data below is old.")
+        return Banner("unknown", "?", "No alarm engine", f"{problem or 'Not contacted yet'}. The data below is old.")
     age = status.data_age_seconds
     if age is not None and age > STALE_AFTER_SECONDS:
         return Banner(
-            "blind", "?", f"No data for {wording.duration(int(age))}", _no_data_detail(status, open_incidents)
+            "unknown", "?", f"No data for {wording.duration(int(age))}", _no_data_detail(status, open_incidents)
         )
     unanswered = _never_responded_banner(status.matrix)
     if unanswered and not any(incident.severity == "page" for incident in open_incidents):
@@ -62,7 +63,7 @@ def choose_banner(
         return _incident_banner(status, open_incidents)
     if not status.ready:
         title = f"Measuring… {status.cells_answered} of {wording.plural(status.cells_expected, 'cell')}"
-        return Banner("warn", "…", title, "Every cell must answer once before anything is said of the region.")
+        return Banner("warn", "…", title, "Waiting for a first response in every cell.")
     return _no_incident_banner(status.matrix, _recent_breach_note(status), _just_closed(closed_incidents, status.at))
 
 
@@ -72,16 +73,14 @@ def _never_responded_banner(matrix: Sequence[Cell]) -> Banner | None:
     if not silent:
         return None
     names = wording.listing(sorted({cell.endpoint for cell in silent}))
-    detail = "Nobody knows whether it works. `fivenines config check --ask` says what is missing."
-    return Banner("hurt", "✕", f"{names} has never answered", detail)
+    detail = "Its state is unknown. `fivenines config check --ask` shows what is missing."
+    return Banner("failing", "✕", f"{names} has never responded", detail)
 
 
 def _no_data_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
     """Return the detail text, with a hint on what to check, for when no canary results arrive."""
-    before = f"{wording.plural(len(open_incidents), 'incident')} was open before. " if open_incidents else ""
-    return (
-        f"{before}Nothing is known of the region now: {status.feed_error or 'look at the canaries and the collector'}."
-    )
+    before = f"{wording.plural(len(open_incidents), 'incident')} open before. " if open_incidents else ""
+    return f"{before}The region's state is unknown: {status.feed_error or 'check the canaries and the collector'}."
 
 
 def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Banner:
@@ -89,16 +88,13 @@ def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Bann
     count = len(open_incidents) or status.incidents_open
     paging = [incident for incident in open_incidents if incident.severity == "page"]
     shown = paging or list(open_incidents)
-    names = [service_title(incident) or wording.capital(wording.scope(incident.scope)) for incident in shown[:1]]
-    names += [service_title(incident) or wording.scope(incident.scope) for incident in shown[1:3]]
-    detail = wording.listing(names) if shown else ""
+    detail = "; ".join(title_of(incident) for incident in shown[:3])
     if shown and shown[0].first_failure_at is not None:
         detail += f", for {wording.duration(status.at - shown[0].first_failure_at)}"
     if paging or not open_incidents:
-        return Banner("hurt", "✕", wording.plural(count, "incident"), detail)
-    kind = "ticket" if any(incident.severity == "ticket" for incident in open_incidents) else "thing to watch"
-    many = None if kind == "ticket" else "things to watch"
-    return Banner("warn", "!", wording.plural(count, kind, many), f"{detail}. Nobody was paged.")
+        return Banner("failing", "✕", wording.plural(count, "incident"), detail)
+    kind = "ticket" if any(incident.severity == "ticket" for incident in open_incidents) else "warning"
+    return Banner("warn", "!", wording.plural(count, kind), f"{detail}. Nobody was paged.")
 
 
 def _recent_breach_note(status: Status) -> str:
@@ -131,19 +127,18 @@ def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: I
     overdue = sum(1 for cell in silent if not cell.due_in_seconds)
     cells = wording.plural(len(matrix), "cell")
     if not matrix:
-        return Banner("blind", "?", "Nothing is measured", "The alarm engine has no cells.")
+        return Banner("unknown", "?", "Nothing is measured", "The alarm engine has no cells.")
     if overdue:
-        detail = f"{overdue} of {cells} had no answer that can be counted in the last minute."
-        return Banner("warn", "!", "No incident, but not everything is seen", detail)
+        detail = f"{overdue} of {cells} had no usable result in the last minute."
+        return Banner("warn", "!", "No incident, but data is missing", detail)
     if failing:
         failure_text = f"{wording.whole(failing)} of {cells} saw a failure in the last minute"
         if just_closed is not None:
-            name = (service_title(just_closed) or wording.capital(wording.scope(just_closed.scope))).partition(":")[0]
-            detail = f"{name} has recovered, closed at {wording.clock(just_closed.closed_at)}; {failure_text}."
-            return Banner("warn", "✓", "An incident is just over", detail)
+            detail = f"{title_of(just_closed)}; {failure_text}."
+            return Banner("warn", "✓", "An incident was just resolved", detail)
         return Banner("warn", "!", "No incident, a few failures", f"{failure_text}; not enough for an alarm.")
     if silent:  # rarely probed cells that are not due yet
-        waiting = f"{len(silent)} that are asked seldom have their turn within {max(cell.due_in_seconds for cell in silent):.0f} s"
-        detail = f"{len(matrix) - len(silent)} of {cells} answered without a failure in the last minute; {waiting}.{breach_note}"
-        return Banner("well", "✓", "All well", detail)
-    return Banner("well", "✓", "All well", f"No failures in the last minute.{breach_note}")
+        waiting = f"{len(silent)} rarely probed ones are due within {max(cell.due_in_seconds for cell in silent):.0f} s"
+        detail = f"{len(matrix) - len(silent)} of {cells} had no failure in the last minute; {waiting}.{breach_note}"
+        return Banner("healthy", "✓", "All healthy", detail)
+    return Banner("healthy", "✓", "All healthy", f"No failures in the last minute.{breach_note}")

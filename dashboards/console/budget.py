@@ -151,15 +151,12 @@ def window_display(window: Window | None) -> WindowDisplay:
     total = window.good + window.bad
     verdict = window.verdict if window.verdict in ("ok", "breach", "not_enough_evidence") else "unobserved"
     mark = {"ok": "✓", "breach": "✕", "not_enough_evidence": "≈"}.get(verdict, "–")
-    title = f"{wording.whole(window.good)} good of {wording.whole(total)} valid, {wording.whole(window.bad)} bad"
-    if window.availability_low is not None and window.availability_high is not None:
-        title += f"; between {wording.percent(window.availability_low)} and {wording.percent(window.availability_high)}"
-    title += f"; burn rate {wording.times(window.burn_rate)}"
+    title = f"burn rate {wording.times(window.burn_rate)}"
     if window.budget_remaining is not None:
         title += f"; budget left {_format_budget(window.budget_remaining)}"
     if verdict == "not_enough_evidence":
-        title += "; not enough evidence for a verdict"
-    note = f"n {wording.whole(total)}" if not window.bad else f"{wording.whole(window.bad)} of {wording.whole(total)}"
+        title += "; too few requests to compare with the objective"
+    note = f"{wording.whole(window.bad)} of {wording.whole(total)} failed"
     return WindowDisplay(verdict, mark, wording.percent(window.good / total), note, title)
 
 

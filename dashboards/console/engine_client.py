@@ -142,7 +142,7 @@ class AlarmEngineClient:
                 async for chunk in response.content.iter_any():
                     body += chunk
                     if len(body) > BODY_BYTES_MAX:
-                        return EngineResponse(0, b"", "The alarm engine's answer is too large")
+                        return EngineResponse(0, b"", "The alarm engine's response is too large")
                 return EngineResponse(response.status, bytes(body))
         except Unavailable as problem:
             return EngineResponse(0, b"", str(problem))
@@ -158,7 +158,7 @@ class AlarmEngineClient:
             ):
                 yield response
         except TimeoutError as error:
-            raise Unavailable(f"The alarm engine did not answer within {timeout_seconds:.0f} s") from error
+            raise Unavailable(f"The alarm engine did not respond within {timeout_seconds:.0f} s") from error
         except (aiohttp.ClientError, OSError) as error:
             logger.info("alarm engine unreachable: %s", error)
             raise Unavailable(f"Cannot reach the alarm engine at {without_secrets(self._url)}") from error
@@ -168,8 +168,8 @@ def _decode(response: EngineResponse, kind: type[PayloadT], path: str) -> Payloa
     if response.status == 404:
         raise NotFound(f"The alarm engine does not know {unquote(path.partition('?')[0])}")
     if response.status != 200:
-        raise Unavailable(response.problem or f"The alarm engine answered {response.status}")
+        raise Unavailable(response.problem or f"The alarm engine responded with HTTP {response.status}")
     try:
         return msgspec.json.decode(response.body, type=kind, strict=False)
     except msgspec.DecodeError as error:
-        raise Unavailable(f"The alarm engine's answer is not understood: {error}") from error
+        raise Unavailable(f"The alarm engine's response is not understood: {error}") from error

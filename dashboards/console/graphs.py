@@ -1,13 +1,15 @@
 """Compute the SVG geometry of the console's graphs and daily bars, in a 100 × 100 box that the page stretches (pure).
 
-Lines are broken where there is no data. A mood is the name of a colour: ``well`` (healthy), ``warn`` (minor problem),
-``hurt`` (failing) or ``blind`` (no data).
+Lines are broken where there is no data. A mood is the name of a colour: ``healthy``, ``warn`` (minor problem),
+``failing`` or ``unknown`` (no data).
 """
 
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
+
+from msgspec.structs import replace
 
 from dashboards.console import wording
 from dashboards.console.payloads import Series
@@ -16,6 +18,8 @@ FLOORS = (0.9999, 0.999, 0.995, 0.99, 0.95, 0.9, 0.5, 0.0)
 """The possible lower ends of the availability axis."""
 BAND_WIDTH_MIN = 0.8
 """The minimum width of a band, so that an incident of a few seconds stays visible in a month's graph."""
+DAY_BARS_MIN = 14
+"""The fewest daily bars, so that the first days do not become wide blocks."""
 BAD_DAY_BUDGETS = 10
 """A day's bar is red if the day spent this many days' worth of error budget."""
 
@@ -44,16 +48,47 @@ class Graph:
     summary: str
 
 
+def crop(series: Series, steps_min: int = 1) -> Series:
+    """Drop the steps before the first data, as long as ``steps_min`` remain."""
+    first = max(0, min(series.first_step or 0, len(series.good) - steps_min))
+    return _take(series, first, len(series.good))
+
+
+def fit(series: Series) -> Series:
+    """Crop a series to the time with data. The last step is dropped if it is empty, as it may have only just begun."""
+    series = crop(series)
+    return _take(series, 0, len(series.good) - 1) if len(series.good) > 1 and series.good[-1] is None else series
+
+
+def _take(series: Series, first: int, end: int) -> Series:
+    columns = {name: getattr(series, name)[first:end] for name in ("good", "bad", "p50_ms", "p99_ms")}
+    return replace(series, start=series.start + first * series.step, **columns)
+
+
+def _hold(series: Series, values: Sequence[float | None]) -> list[float | None]:
+    """Carry each value over the steps in which no probe was due, so that a rarely probed service has a line."""
+    steps_max, age = 2 * (series.interval_seconds or 0.0) // series.step, 0
+    held: list[float | None] = []
+    for good, value in zip(series.good, values, strict=False):
+        age = age + 1 if good is None else 0
+        held.append(held[-1] if held and 0 < age <= steps_max else value)
+    return held
+
+
+def _ratios(series: Series) -> list[float | None]:
+    return _hold(series, [good / (good + bad) if good + bad else None for good, bad in _counts(series)])
+
+
 def availability(series: Series, objective: float | None) -> Graph:
     """Build the graph of the fraction of good attempts."""
-    ratios = [good / (good + bad) if good + bad else None for good, bad in _counts(series)]
+    ratios = _ratios(series)
     lowest = min((ratio for ratio in ratios if ratio is not None), default=None)
     floor = next(
         (candidate for candidate in FLOORS if candidate < min(1.0 if lowest is None else lowest, objective or 1.0)), 0.0
     )
     return Graph(
         lines={"availability": _svg_path(ratios, floor, 1.0)},
-        bands=_bands(series, ratios),
+        bands=_bands(series),
         limit=None if objective is None else _height(objective, floor, 1.0),
         axis=[wording.objective(round(value, 6)) for value in (1.0, (1 + floor) / 2, floor)],
         summary="no data" if lowest is None else f"lowest {wording.percent_short(lowest)}",
@@ -67,32 +102,46 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
     decade = 10.0 ** math.floor(math.log10(needed))
     top = next(factor * decade for factor in (1.2, 2, 3, 4, 6, 8, 12) if factor * decade > needed)
     return Graph(
-        lines={"p50": _svg_path(series.p50_ms, 0.0, top), "p99": _svg_path(series.p99_ms, 0.0, top)},
-        bands=_bands(series, series.p99_ms),
+        lines={
+            name: _svg_path(_hold(series, values), 0.0, top)
+            for name, values in (("p50", series.p50_ms), ("p99", series.p99_ms))
+        },
+        bands=_bands(series),
         limit=None if slow_ms is None else _height(slow_ms, 0.0, top),
         axis=[wording.milliseconds(top), wording.milliseconds(top / 2), "0"],
         summary="no data" if highest is None else f"p99 up to {wording.milliseconds(highest)}",
     )
 
 
-def ticks(series: Series) -> list[str]:
+def length(series: Series) -> float:
+    """Return the time that a series covers, in seconds."""
+    return series.step * len(series.good)
+
+
+def ticks(series: Series, zone: str) -> list[str]:
     """Return five evenly spaced labels for the time axis."""
-    length = series.step * len(series.good)
-    times = [series.start + length * quarter / 4 for quarter in range(5)]
-    return [wording.day(at) if length > 2 * 86400 else wording.clock(at)[:5] for at in times]
+    times = [series.start + length(series) * quarter / 4 for quarter in range(5)]
+    if length(series) >= 4 * 86400:
+        return [wording.day(at, zone) for at in times]
+    if length(series) > 86400:
+        return [f"{wording.day(at, zone)} {wording.clock(at, zone)[:5]}" for at in times]
+    return [wording.clock(at, zone)[: 5 if length(series) >= 600 else 8] for at in times]
 
 
-def readings(series: Series) -> Iterator[str]:
+def readings(series: Series, zone: str) -> Iterator[str]:
     """Yield a text description of each data point."""
     for index, ((good, bad), p50, p99) in enumerate(zip(_counts(series), series.p50_ms, series.p99_ms, strict=False)):
         text = f"{wording.percent(good / (good + bad))} of {wording.whole(good + bad)}" if good + bad else "no data"
         times = "" if p99 is None else f", p50 {wording.milliseconds(p50)}, p99 {wording.milliseconds(p99)}"
-        yield f"{wording.minute(series.start + index * series.step)}: {text}{times}"
+        at = series.start + index * series.step
+        yield f"{wording.day(at, zone)} {wording.moment(at, zone)}: {text}{times}"
 
 
 def days(series: Series, objective: float | None) -> list[tuple[str, str]]:
-    """Return the mood (colour) and tooltip of each day's bar."""
-    bars = []
+    """Return the mood (colour) and tooltip of each UTC day's bar. There are none until a second day has data."""
+    if len(crop(series).good) < 2 or series.first_step is None:
+        return []
+    series, bars = crop(series, DAY_BARS_MIN), []
     for index, (good, bad) in enumerate(_counts(series)):
         ratio = good / (good + bad) if good + bad else None
         text = "no data" if ratio is None else wording.percent(ratio)
@@ -100,20 +149,12 @@ def days(series: Series, objective: float | None) -> list[tuple[str, str]]:
     return bars
 
 
-def watched_seconds(series: Series, start: float, end: float) -> float:
-    """Return the time from ``start`` to ``end``, less the whole steps in it without data, when fivenines was off."""
-    if series.is_partial:
-        return end - start
-    gaps = (series.start + index * series.step for index, counts in enumerate(_counts(series)) if not any(counts))
-    return end - start - series.step * sum(start <= gap and gap + series.step <= end for gap in gaps)
-
-
 def _mood(ratio: float | None, objective: float) -> str:
     if ratio is None:
-        return "blind"
+        return "unknown"
     if ratio >= objective:
-        return "well"
-    return "hurt" if 1 - ratio >= min(0.5, BAD_DAY_BUDGETS * (1 - objective)) else "warn"
+        return "healthy"
+    return "failing" if 1 - ratio >= min(0.5, BAD_DAY_BUDGETS * (1 - objective)) else "warn"
 
 
 def _counts(series: Series) -> list[tuple[int, int]]:
@@ -147,15 +188,15 @@ def _svg_path(values: Sequence[float | None], low: float, high: float) -> str:
     return path
 
 
-def _bands(series: Series, values: Sequence[float | None]) -> list[Band]:
+def _bands(series: Series) -> list[Band]:
     """Return the bands for missing data, followed by those for incidents."""
-    bands = [Band("blind", round(x, 2), round(width, 2)) for x, width, run in _runs(values) if not run]
-    scale = 100 / (series.step * len(series.good))
+    bands = [Band("unknown", round(x, 2), round(width, 2)) for x, width, run in _runs(_ratios(series)) if not run]
+    scale = 100 / length(series)
     for incident in series.incidents:
         left = max(0.0, (incident.start - series.start) * scale)
         right = 100.0 if incident.end is None else min(100.0, (incident.end - series.start) * scale)
-        if right > 0:
+        if right > 0 and left <= 100:
             width = max(BAND_WIDTH_MIN, right - left)
             x = min(max(0.0, (left + right - width) / 2), 100 - width)
-            bands.append(Band("hurt" if incident.severity == "page" else "warn", round(x, 2), round(width, 2)))
+            bands.append(Band("failing" if incident.severity == "page" else "warn", round(x, 2), round(width, 2)))
     return bands

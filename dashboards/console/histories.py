@@ -1,56 +1,107 @@
 """Cache the time series behind the console's graphs, and refresh them in the background (shell).
 
-The series come from database queries that can be slow. With the cache, they never delay the display of current state.
+The series come from database queries that can be slow. A page waits briefly for a series that is missing or stale, and
+never for a routine refresh, so graphs do not hold up the current state.
 """
 
 import asyncio
+import math
 import time
+from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import dataclass
 from urllib.parse import urlencode
 
-import msgspec
+from msgspec.structs import replace
 
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
 from dashboards.console.payloads import History, Series
 
-REFRESH_SECONDS = 5.0
+REFRESH_SECONDS = 4.0
+STALE_SECONDS = 10.0
 EXPIRY_SECONDS = 300.0
-WAIT_SECONDS = 0.05
+WAIT_SECONDS = 1.5
+"""Pages wait for a series until this long after its load began."""
+STEPS_MIN = 40
+"""A series whose data fills fewer steps is fetched again for just that time, which gives shorter steps."""
+SHORTEST_STEP_SECONDS = 10
+DAY_SECONDS = 86_400
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryQuery:
+    """The parameters of ``GET /v1/history``: a named ``range``, or a ``start`` with an optional ``end``."""
+
+    range: str | None = None
+    start: int | None = None
+    end: int | None = None
+    by_location: bool = False
+
+    def path(self, names: Sequence[str]) -> str:
+        """Return the request for these services."""
+        values = {"range": self.range, "start": self.start, "end": self.end, "by": self.by_location and "location"}
+        query = {"service": names} | {name: value for name, value in values.items() if value}
+        return f"/v1/history?{urlencode(query, doseq=True)}"
 
 
 class HistoryCache:
-    """The latest series of each service and time range that was requested recently."""
+    """The latest series of each service and query that was requested recently."""
 
     def __init__(self, engine: AlarmEngineClient) -> None:
         self._engine = engine
-        self._refreshes: dict[tuple[str, str], tuple[float, asyncio.Task[None]]] = {}
-        self._series: dict[tuple[str, str], Series] = {}
+        self._refreshes: dict[tuple[str, HistoryQuery], tuple[float, asyncio.Task[None]]] = {}
+        self._series: dict[tuple[str, HistoryQuery], Series] = {}
+        self._loaded_at: dict[tuple[str, HistoryQuery], float] = {}
 
-    async def get(self, names: Sequence[str], span: str, wait: float = WAIT_SECONDS) -> dict[str, Series]:
+    async def get(self, names: Sequence[str], query: HistoryQuery, wait: float | None = None) -> dict[str, Series]:
         """Return the series by service name. One that is still loading is missing; one that failed has no points."""
         now = time.monotonic()
         for key in [key for key, (at, _) in self._refreshes.items() if now - at > EXPIRY_SECONDS]:
             del self._refreshes[key]
             self._series.pop(key, None)
-        if due := [name for name in names if self._is_due(name, span, now)]:
-            task = asyncio.create_task(self._refresh(due, span))
-            self._refreshes |= {(name, span): (now, task) for name in due}
-        if loading := {self._refreshes[name, span][1] for name in names if (name, span) not in self._series}:
-            await asyncio.wait(loading, timeout=wait)
-        return {name: self._series[name, span] for name in names if (name, span) in self._series}
+            self._loaded_at.pop(key, None)
+        if due := [name for name in names if self._is_due(name, query, now)]:
+            task = asyncio.create_task(self._refresh(due, query))
+            self._refreshes |= {(name, query): (now, task) for name in due}
+        stale = [name for name in names if now - self._loaded_at.get((name, query), -math.inf) > STALE_SECONDS]
+        if loading := [self._refreshes[name, query] for name in stale]:
+            deadline = max(began for began, _ in loading) + (WAIT_SECONDS if wait is None else wait)
+            await asyncio.wait({task for _, task in loading}, timeout=max(0.0, deadline - now))
+        return {name: self._series[name, query] for name in names if (name, query) in self._series}
 
-    def _is_due(self, name: str, span: str, now: float) -> bool:
-        refresh = self._refreshes.get((name, span))
-        return refresh is None or (refresh[1].done() and now - refresh[0] > REFRESH_SECONDS)
+    def _is_due(self, name: str, query: HistoryQuery, now: float) -> bool:
+        refresh = self._refreshes.get((name, query))
+        if refresh is None:
+            return True
+        is_empty = self._series.get((name, query), Series()).first_step is None
+        return refresh[1].done() and now - refresh[0] > (REFRESH_SECONDS / 4 if is_empty else REFRESH_SECONDS)
 
-    async def _refresh(self, names: list[str], span: str) -> None:
-        query = urlencode({"service": names, "range": span}, doseq=True)
+    async def _refresh(self, names: list[str], query: HistoryQuery) -> None:
+        loaded = await self._load(names, query)
+        loaded |= await self._zoom_in(loaded, query.end)
+        self._series |= {(name, query): series for name, series in loaded.items()}
+        self._loaded_at |= {(name, query): time.monotonic() for name in loaded}
+
+    async def _zoom_in(self, coarse: dict[str, Series], end: int | None) -> dict[str, Series]:
+        """Return series with shorter steps for the services whose data fills only a few. Daily bars stay as they are."""
+        groups: dict[tuple[float, str | None], list[str]] = defaultdict(list)
+        for name, series in coarse.items():
+            is_short = len(series.good) - (series.first_step or 0) < STEPS_MIN
+            if series.first_data_at and is_short and SHORTEST_STEP_SECONDS < series.step < DAY_SECONDS:
+                groups[series.first_data_at, series.source].append(name)
+        finer = {}
+        for (start, _), names in groups.items():
+            for name, series in (await self._load(names, HistoryQuery(start=int(start), end=end))).items():
+                # The shortest steps come from the alarm engine's memory, which may begin later than the ledger.
+                is_complete = series.first_data_at is not None and series.first_data_at < start + coarse[name].step
+                if series.step < coarse[name].step and is_complete:
+                    finer[name] = replace(series, locations=coarse[name].locations)
+        return finer and finer | await self._zoom_in(finer, end)
+
+    async def _load(self, names: Sequence[str], query: HistoryQuery) -> dict[str, Series]:
         try:
-            history = await self._engine.read(f"/v1/history?{query}", History, LONG_TIMEOUT_SECONDS)
+            history = await self._engine.read(query.path(names), History, LONG_TIMEOUT_SECONDS)
         except Unavailable:
             history = History(start=0.0, step=1.0)
-        for name in names:
-            series = history.services.get(name, Series())
-            self._series[name, span] = msgspec.structs.replace(
-                series, start=history.start, step=history.step, is_partial=bool(history.ledgers_missing)
-            )
+        common = {"start": history.start, "step": history.step, "is_partial": bool(history.ledgers_missing)}
+        return {name: replace(history.services.get(name, Series()), **common) for name in names}

@@ -1,4 +1,4 @@
-"""Build the probe matrix on a service's page: the last minute's results by zone, endpoint and operation (pure).
+"""Build the store's probe matrix: the last minute's results by zone, endpoint and operation (pure).
 
 A cell is one combination of zone, endpoint, operation and connection type (fresh or pooled). Each cell is shown as one
 tile. Its verdict is the result of comparing its availability with the objective.
@@ -8,14 +8,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from dashboards.console.payloads import Cell
+from dashboards.console.payloads import Cell, ZoneCell
 
 MARKS = {"ok": "✓", "breach": "✕", "not_enough_evidence": "≈", "unobserved": "–"}
 VERDICT_LABELS = {
-    "ok": "meets the objective",
-    "breach": "breaches the objective",
-    "not_enough_evidence": "failures, not enough evidence",
-    "unobserved": "unobserved",
+    "ok": "no failures",
+    "breach": "below the objective",
+    "not_enough_evidence": "a few failures",
+    "unobserved": "no data",
 }
 OPERATION_ORDER = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control", "check")
 CONNECTION_ORDER = ("fresh", "pooled")
@@ -24,12 +24,15 @@ ENDPOINT_ORDER = ("standard", "fips", "dualstack", "account")
 
 @dataclass(frozen=True, slots=True)
 class Tile:
-    """The display of one cell's last minute. ``verdict`` is a key of :data:`MARKS`, and ``title`` the full tooltip."""
+    """The display of one cell's last minute.
+
+    ``verdict`` is a key of :data:`MARKS`, ``note`` a second figure, and ``title`` the tooltip.
+    """
 
     verdict: str
     mark: str
     value: str
-    latency: str
+    note: str
     title: str
 
 
@@ -44,10 +47,9 @@ class OperationLine:
 
 @dataclass(frozen=True, slots=True)
 class EndpointCard:
-    """One endpoint as probed from one zone. ``verdict`` is that of its worst tile."""
+    """One endpoint as probed from one zone."""
 
     endpoint: str
-    verdict: str
     lines: tuple[OperationLine, ...]
 
 
@@ -71,15 +73,18 @@ class Matrix:
     expected: int
 
 
-NOT_PROBED = Tile("unasked", "", "", "", "not asked")
+NOT_PROBED = Tile("unprobed", "", "", "", "not probed")
 """The tile for a combination that is deliberately not probed, such as writes to a plain HTTP check."""
 
 
-def verdict_of(cell: Cell) -> str:
-    """Return the alarm engine's verdict, or ``unobserved`` if the cell has no results or the verdict is unknown."""
+def verdict_of(cell: Cell | ZoneCell) -> str:
+    """Return the alarm engine's verdict, or ``unobserved`` if the cell has no results or the verdict is unknown.
+
+    A few probes that all succeeded are no reason for a warning, and count as ``ok``.
+    """
     if cell.good + cell.bad == 0 or cell.verdict not in MARKS:
         return "unobserved"
-    return cell.verdict
+    return "ok" if cell.verdict == "not_enough_evidence" and not cell.bad else cell.verdict
 
 
 def build_tile(cell: Cell | None) -> Tile:
@@ -89,10 +94,10 @@ def build_tile(cell: Cell | None) -> Tile:
     verdict, total = verdict_of(cell), cell.good + cell.bad
     cell_name = f"{cell.zone}, {cell.endpoint}, {wording.operation(cell.operation)}, {cell.connection}"
     if total == 0:
-        reason = f"{cell.unobserved} not asked or not believed" if cell.unobserved else "no attempts"
+        reason = f"{cell.unobserved} skipped or untrusted" if cell.unobserved else "no attempts"
         if cell.due_in_seconds:
-            reason = f"asked seldom, its turn comes within {cell.due_in_seconds:.0f} s; nothing"
-        return Tile(verdict, MARKS[verdict], "", "", f"{cell_name}: unobserved, {reason} in the last 60 s")
+            reason = f"next probe within {cell.due_in_seconds:.0f} s; none"
+        return Tile(verdict, MARKS[verdict], "", "", f"{cell_name}: no data, {reason} in the last 60 s")
     counts = f"{wording.whole(cell.good)} of {wording.plural(total, 'attempt')} good"
     extra = "".join(
         f", {wording.whole(number)} {label}"
@@ -128,11 +133,32 @@ def build_matrix(cells: Sequence[Cell]) -> Matrix:
             for operation in operations
             if set(operation_tiles := tiles(zone, endpoint, operation)) != {NOT_PROBED}
         )
-        return EndpointCard(endpoint, _worst_verdict([entry.verdict for line in lines for entry in line.tiles]), lines)
+        return EndpointCard(endpoint, lines)
 
     rows = tuple(_zone_row(zone, tuple(card(zone, endpoint) for endpoint in endpoints)) for zone in zones)
     observed = sum(1 for cell in cells if cell.good + cell.bad)
     return Matrix(connections, rows, observed, len(cells))
+
+
+def summarise(cells: Sequence[Cell] | Sequence[ZoneCell]) -> tuple[tuple[str, ...], dict[str, list[Tile]]]:
+    """Return the endpoints, and for each zone one tile per endpoint that sums up its cells."""
+    endpoints = _ordered({cell.endpoint for cell in cells}, ENDPOINT_ORDER)
+    return endpoints, {
+        zone: [
+            _total_tile([cell for cell in cells if (cell.zone, cell.endpoint) == (zone, name)]) for name in endpoints
+        ]
+        for zone in sorted({cell.zone for cell in cells})
+    }
+
+
+def _total_tile(cells: Sequence[Cell | ZoneCell]) -> Tile:
+    good, bad = sum(cell.good for cell in cells), sum(cell.bad for cell in cells)
+    if not good + bad:
+        return Tile("unobserved", MARKS["unobserved"], "no data", "", "no results in the last minute")
+    verdict = _worst_verdict([verdict_of(cell) for cell in cells if cell.good + cell.bad])
+    counts = f"{wording.whole(bad)} of {wording.whole(good + bad)}"
+    title = f"{VERDICT_LABELS[verdict]}: {counts} probes failed in the last minute"
+    return Tile(verdict, MARKS[verdict], wording.percent_short(good / (good + bad)), counts if bad else "", title)
 
 
 def _zone_row(zone: str, cards: tuple[EndpointCard, ...]) -> ZoneRow:

@@ -7,6 +7,8 @@ from dashboards.console import incident, wording
 from dashboards.console.payloads import Incident, Monitoring, Service, Services
 
 HEALTHY_ROWS = 4
+DETAILED_ROWS = 3
+"""With at most this many services, the home page shows each in detail."""
 STALE_AFTER_SECONDS = 5.0
 """The age at which data counts as stale. Canaries report every second."""
 
@@ -15,21 +17,19 @@ STALE_AFTER_SECONDS = 5.0
 class StateDisplay:
     """The display of a service state.
 
-    ``mood`` names the style that sets its colour and symbol. ``word`` is its label for operators, and ``public`` its
-    label on the public status page.
+    ``mood`` names the style that sets its colour and symbol. ``word`` is its label.
     """
 
     mood: str
     word: str
-    public: str
 
 
 STATES = {
-    "failing": StateDisplay("hurt", "Failing", "Disrupted"),
-    "degraded": StateDisplay("warn", "Degraded", "Degraded"),
-    "unknown": StateDisplay("blind", "No data", "No data"),
-    "maintenance": StateDisplay("planned", "In maintenance", "Maintenance"),
-    "ok": StateDisplay("well", "Well", "Operational"),
+    "failing": StateDisplay("failing", "Failing"),
+    "degraded": StateDisplay("warn", "Degraded"),
+    "unknown": StateDisplay("unknown", "No data"),
+    "maintenance": StateDisplay("planned", "In maintenance"),
+    "ok": StateDisplay("healthy", "Healthy"),
 }
 """The display of each service state, worst first."""
 
@@ -49,21 +49,6 @@ def state(service: Service) -> StateDisplay:
     return STATES.get(service.state, STATES["unknown"])
 
 
-def public_state(service: Service, response: Services) -> str:
-    """Return the state to show on the public status page.
-
-    A service shows as healthy if it is degraded only by incidents without failed requests, such as an expiring
-    certificate. A service that canaries measure shows as unknown if they have stopped reporting.
-    """
-    if service.source != "counters" and is_stale(response.monitoring):
-        return "unknown"
-    harmless_ids = {
-        ticket.id for ticket in response.incidents if not ticket.operations and not ticket.evidence.failures
-    }
-    is_harmless = bool(service.incidents) and all(ticket.id in harmless_ids for ticket in service.incidents)
-    return "ok" if is_harmless and service.state == "degraded" and service.pending_seconds is None else service.state
-
-
 def is_stale(monitoring: Monitoring) -> bool:
     """Return True if the canaries have stopped reporting."""
     return (monitoring.data_age_seconds or 0.0) > STALE_AFTER_SECONDS and monitoring.canaries.known > 0
@@ -71,16 +56,17 @@ def is_stale(monitoring: Monitoring) -> bool:
 
 def headline(response: Services, problem: str | None) -> Headline:
     """Return the headline for the worst known problem. ``problem`` explains why the engine's response is missing."""
+    zone = response.time_zone
     if problem:
-        age_note = f" The figures below are from {wording.stamp(response.at)}." if response.services else ""
-        return Headline("blind", "No alarm engine", f"{problem}.{age_note}")
+        age_note = f" The figures below are from {wording.minute(response.at, zone)}." if response.services else ""
+        return Headline("unknown", "No alarm engine", f"{problem}.{age_note}")
     if is_stale(response.monitoring):
         title = f"No data for {wording.roughly(response.monitoring.data_age_seconds or 0.0)}"
         reason = response.monitoring.feed_error or "check the canaries and the collector"
-        return Headline("blind", title, f"The figures below are old: {reason}.")
+        return Headline("unknown", title, f"The figures below are old: {reason}.")
     if response.incidents:
         worst = min(response.incidents, key=_urgency)
-        card = incident.card(worst, response.at)
+        card = incident.card(worst, response.at, zone)
         return Headline(card.mood, card.title, card.brief, worst)
     total = wording.plural(sum(response.counts.values()), "service")
     for name, display in STATES.items():
@@ -88,17 +74,17 @@ def headline(response: Services, problem: str | None) -> Headline:
             if response.counts[name] == 1 and (
                 service := next((row for row in response.services if row.state == name), None)
             ):
-                state_text = condition(service, response.at)
+                state_text = condition(service, response.at, zone)
                 return Headline(
-                    display.mood, f"{service.name}: {display.word.lower()}", f"{state_text}. No incident is open."
+                    display.mood, f"{service.label}: {display.word.lower()}", f"{state_text}. No incident is open."
                 )
             title = f"{display.word}: {wording.whole(response.counts[name])} of {total}"
             return Headline(display.mood, title, "No incident is open.")
     if not response.counts.get("ok"):
-        return Headline("blind", "Nothing is measured yet", "Add a service with: fivenines watch URL")
+        return Headline("unknown", "Nothing is measured yet", "Add a service with: fivenines watch URL")
     if monitoring_problems := problems(response.monitoring):
         return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
-    return Headline("well", "All well", f"{total}, no open incident.")
+    return Headline("healthy", "All healthy", f"{total}, no open incident.")
 
 
 def _urgency(candidate: Incident) -> tuple[bool, ...]:
@@ -121,15 +107,15 @@ def split_rows(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence
     return services[:rows], services[rows:]
 
 
-def condition(service: Service, now: float) -> str:
+def condition(service: Service, now: float, zone: str) -> str:
     """Describe a service's state and since when it has held."""
     if countdown := page_countdown(service):
         return wording.capital(countdown)
     if service.state == "degraded" and not service.incidents:
         return "The latest requests failed"
     if service.since is None:
-        return "Has never answered" if service.state == "unknown" else state(service).word
-    return f"{state(service).word} {wording.since(service.since, now)}"
+        return "No results yet" if service.state == "unknown" else state(service).word
+    return f"{state(service).word} {wording.since(service.since, now, zone)}"
 
 
 def page_countdown(service: Service) -> str:
@@ -152,17 +138,14 @@ def page_rule(service: Service) -> str:
     return f"Pages after {wording.seconds(service.page_after_seconds)} of downtime{f', {reason}' if reason else ''}."
 
 
-def period(service: Service) -> str:
+def period(service: Service, zone: str = "UTC") -> str:
     """Name the time that the service's availability covers: "in 30 days", or "since 26 Dec" until then."""
-    return "in 30 days" if service.watched_since is None else f"since {wording.day(service.watched_since)}"
+    return "in 30 days" if service.watched_since is None else f"since {wording.day(service.watched_since, zone)}"
 
 
-def cause(service: Service, incidents: Sequence[Incident]) -> str:
-    """Return the headline of the service's worst incident, without the service name that its row already shows."""
-    worst = service.incidents[0]
-    full_incident = next((candidate for candidate in incidents if candidate.id == worst.id), None)
-    text = incident.headline(full_incident) if full_incident else worst.title or worst.summary.partition(";")[0]
-    return text.removeprefix(f"{service.name}, ").removeprefix(f"{service.name}: ")
+def cause(service: Service) -> str:
+    """Return the title of the service's worst incident, without the service name that its row already shows."""
+    return incident.title_of(service.incidents[0]).removeprefix(f"{service.label}: ").removeprefix(f"{service.name}: ")
 
 
 def budget(service: Service, now: float) -> str:
@@ -182,12 +165,12 @@ def problems(monitoring: Monitoring) -> list[str]:
     """Return a sentence for each problem with fivenines itself."""
     hosts = monitoring.canaries
     messages = [
-        f"Collector {feed.url} does not answer: {feed.error or 'not tried yet'}"
+        f"Collector {feed.url} does not respond: {feed.error or 'not tried yet'}"
         for feed in monitoring.feeds
         if not feed.ok
     ]
     messages += [
-        f"Destination {destination.name} accepts no notices: {destination.last_error or 'no answer'}"
+        f"Destination {destination.name} accepts no notifications: {destination.last_error or 'no response'}"
         for destination in monitoring.delivery.destinations
         if destination.broken
     ]

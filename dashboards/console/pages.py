@@ -3,20 +3,26 @@
 import asyncio
 import time
 import zoneinfo
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
+from contextlib import suppress
 from functools import cache
 from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console import budget, incident, matrix, overview, payloads
+from dashboards.console import budget, evidence, incident_page, overview, payloads
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Standby, Unavailable
-from dashboards.console.histories import HistoryCache
+from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.rendering import Renderer, View, segment
 
 PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
+HOME_TABLES = 24
+SERVICE_PARTS = 200
+SEARCH_WAIT_SECONDS = 0.05
+"""A search shows its rows at once, and their graphs with the next update."""
+LAST_DAY, DAYS = HistoryQuery("1d"), HistoryQuery("90d")
 
 
 class OperatorPages:
@@ -60,24 +66,36 @@ class OperatorPages:
                 raise
             response, problem = self._last_home_page or payloads.Services(at=time.time()), str(error)
         rows, folded = overview.split_rows(response.services) if is_first_screen else (response.services, [])
-        names = [row.name for row in rows]
-        hours, days = await asyncio.gather(self._histories.get(names, "1d"), self._histories.get(names, "90d"))
+        is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
+        names, wait = [row.name for row in rows], None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
+        hours, days, details = await asyncio.gather(
+            self._histories.get(names, HistoryQuery("1d", by_location=True) if is_detailed else LAST_DAY, wait),
+            self._histories.get(names, DAYS, wait),
+            self._details(names if is_detailed else ()),
+        )
         values = {"found": response, "now": response.at, "problem": problem, "rows": rows, "folded": folded}
         paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
-        return View("services.html", {**values, **paging, "hours": hours, "days": days})
+        return View("services.html", {**values, **paging, "hours": hours, "days": days, "detailed": details})
+
+    async def _details(self, names: Sequence[str]) -> dict[str, payloads.Service]:
+        """Return these services in detail, or none if that fails: their rows are worth showing without it."""
+        paths = (f"/v1/services/{segment(name)}?limit={HOME_TABLES}" for name in names)
+        with suppress(Unavailable):
+            services = await asyncio.gather(*(self._read(path, payloads.Service) for path in paths))
+            return {service.name: service for service in services}
+        return {}
 
     async def _service(self, request: web.Request) -> View:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
-        service = await self._read(f"/v1/services/{segment(name)}", payloads.Service)
+        service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", payloads.Service)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
         past, series, days = await asyncio.gather(
             self._read(f"/v1/incidents?{past_query}", payloads.Incidents),
-            self._histories.get([name], span),
-            self._histories.get([name], "90d"),
+            self._histories.get([name], HistoryQuery(span, by_location=True)),
+            self._histories.get([name], DAYS),
         )
         graphs = {"ranges": RANGES, "span": span, "series": series.get(name), "days": days.get(name)}
-        values = {"service": service, "now": service.at, "past": past, "matrix": matrix.build_matrix(service.matrix)}
-        return View("service.html", {**values, **graphs})
+        return View("service.html", {"service": service, "now": service.at, "past": past, **graphs})
 
     async def _incidents(self, request: web.Request) -> View:
         days = _choice_param(request, "days", ("1", "7", "30", "90"))
@@ -94,8 +112,38 @@ class OperatorPages:
         return View("incidents.html", {"found": response, "offset": _offset_param(request), "size": PAGE_SIZE})
 
     async def _incident(self, request: web.Request) -> View:
-        fetched = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
-        return View("incident.html", {"incident": fetched, "page": incident.build_detail(fetched, time.time())})
+        incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
+        now, graphed = time.time(), incident_page.graphed_services(incident)
+        start, end = incident_page.graph_span(incident, now)
+        services, others, series = await asyncio.gather(
+            self._with_dependencies(incident_page.services_of(incident)),
+            self._simultaneous(incident),
+            self._histories.get(graphed, HistoryQuery(start=start, end=end)),
+        )
+        values = {"incident": incident, "now": now, "services": services, "graphed": graphed, "series": series}
+        views = {"page": incident_page.build(incident, services, others, now), "evidence": evidence.build(incident)}
+        return View("incident.html", values | views)
+
+    async def _with_dependencies(self, names: Sequence[str]) -> dict[str, payloads.Service]:
+        """Return these services and those that they need, as far as the alarm engine provides them."""
+        services: dict[str, payloads.Service] = {}
+        with suppress(Unavailable):
+            services |= await self._named(names)
+            services |= await self._named(sorted({need for row in services.values() for need in row.needs} - {*names}))
+        return services
+
+    async def _named(self, names: Sequence[str]) -> dict[str, payloads.Service]:
+        if not names:
+            return {}
+        query = urlencode({"service": names[: incident_page.SERVICES_MAX]}, doseq=True)
+        return {row.name: row for row in (await self._read(f"/v1/services?{query}", payloads.Services)).services}
+
+    async def _simultaneous(self, incident: payloads.Incident) -> list[payloads.Incident]:
+        """Return the incidents that were open at the same time, or none if the search fails."""
+        query = _encode_query(state="all", since=int(incident.started_at), until=incident.ended_at or 0)
+        with suppress(Unavailable):
+            return (await self._read(f"/v1/incidents?{query}", payloads.Incidents)).incidents
+        return []
 
     async def _maintenance(self, _request: web.Request) -> View:
         windows = await self._read("/v1/maintenance", payloads.Mutes)
@@ -119,7 +167,7 @@ class OperatorPages:
         return View("scopes.html", {"groups": groups, "windows": budget.WINDOWS, "now": status.at})
 
 
-def _encode_query(**values: str | int) -> str:
+def _encode_query(**values: str | float) -> str:
     return urlencode({"limit": PAGE_SIZE, **{name: value for name, value in values.items() if value}})
 
 

@@ -13,6 +13,8 @@ These field names recur:
 
 import msgspec
 
+from fivenines_core.model.reasons import phrase_of
+
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
     """The last minute's probe results for one zone × endpoint × operation × connection."""
@@ -79,7 +81,7 @@ class Target(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def description(self) -> str:
         """The target's name, with the reason if it is down."""
-        return f"{self.target} ({self.detail.replace('_', ' ')})" if self.detail else self.target
+        return f"{self.target} ({phrase_of(self.detail)})" if self.detail else self.target
 
 
 class Feed(msgspec.Struct, frozen=True, kw_only=True):
@@ -110,6 +112,7 @@ class Mute(msgspec.Struct, frozen=True, kw_only=True):
     ends_at: float = 0.0
     author: str = ""
     comment: str = ""
+    public_message: str | None = None
     exclusion: int | None = None
     repeat: str | None = None
     time_zone: str | None = None
@@ -183,7 +186,7 @@ class ServerVerdict(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ExampleAttempt(msgspec.Struct, frozen=True, kw_only=True):
-    """One failed attempt. ``asked`` describes the request."""
+    """One failed attempt. ``asked`` describes the request, and ``body`` is the start of the response's."""
 
     at: float
     host: str = ""
@@ -195,6 +198,8 @@ class ExampleAttempt(msgspec.Struct, frozen=True, kw_only=True):
     status: int | None = None
     detail: str | None = None
     asked: str | None = None
+    body: str | None = None
+    headers: dict[str, str] | None = None
 
 
 class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):
@@ -227,6 +232,17 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     share_at_most: float | None = None
 
 
+class AffectedService(msgspec.Struct, frozen=True, kw_only=True):
+    """One service's part in an incident. ``state`` is ``pending``, ``failing`` or ``recovered``."""
+
+    service: str
+    state: str = "failing"
+    summary: str = ""
+    since: float | None = None
+    until: float | None = None
+    budget_burned: float | None = None
+
+
 class Incident(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/incidents/ID``.
 
@@ -234,6 +250,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     * ``side``: ``client``, ``server`` or ``both``, depending on who sees the failures.
     * ``witnesses``: the canary hosts, customers and servers that report on the incident.
     * ``told``: each notified destination with its delivery time, which is None while delivery is pending.
+    * ``message``: the text of its notification.
     * ``folded_into``: the broader incident that this one was merged into.
     * ``children``: the incidents that were merged into this one.
     * ``earlier``: the previous episodes of an incident that was reopened.
@@ -244,6 +261,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     severity: str = "watch"
     scope: dict[str, str] = {}
     services: list[str] = []
+    affected: list[AffectedService] = []
     category: str = "availability"
     finding: str = "unknown"
     connection: str | None = None
@@ -254,9 +272,12 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     paged_at: float | None = None
     closed_at: float | None = None
     closed_reason: str | None = None
+    ended_at: float | None = None
+    duration_seconds: float | None = None
     reason: str = ""
     title: str = ""
     summary: str = ""
+    message: str = ""
     next_steps: list[str] = []
     evidence: Evidence = Evidence()
     witnesses: Observers = Observers()
@@ -275,9 +296,24 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     timeline: list[TimelineEvent] = []
 
     @property
+    def started_at(self) -> float:
+        """The time of the first failure, or else of the opening."""
+        return self.first_failure_at or self.opened_at or 0.0
+
+    @property
+    def failed_requests(self) -> list[ExampleAttempt]:
+        """The examples that are requests. The others describe something else, such as an expiring certificate."""
+        return [example for example in self.examples if example.operation or example.asked]
+
+    @property
+    def is_about_checks(self) -> bool:
+        """True if checks of the user's own services fail, rather than requests to a database."""
+        return self.blast_radius.operations == ["check"]
+
+    @property
     def may_still_fail(self) -> bool:
-        """True if the incident was closed without evidence that the failures have ended."""
-        return bool(self.folded_into) or (self.recovery is not None and not self.recovery.successes)
+        """True if the incident was closed without evidence that the failures have ended, which leaves a next step."""
+        return self.state != "open" and bool(self.folded_into or self.next_steps)
 
     @property
     def is_blip(self) -> bool:
@@ -288,17 +324,6 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     def main_reason(self) -> str:
         """The most frequent failure reason, or "" if none was counted."""
         return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
-
-    @property
-    def main_example(self) -> ExampleAttempt | None:
-        """A failed attempt, preferably one with the most frequent reason."""
-        return min(self.examples, key=lambda example: example.reason != self.main_reason, default=None)
-
-
-def service_title(incident: Incident) -> str | None:
-    """Return the first clause of the summary for an incident of a user's own service, and None for any other."""
-    is_of_services = "service" in incident.scope or incident.blast_radius.operations == ["check"]
-    return incident.summary.partition(";")[0] if is_of_services and incident.summary else None
 
 
 class Incidents(msgspec.Struct, frozen=True, kw_only=True):
@@ -335,10 +360,41 @@ class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
     windows: dict[str, Window] = {}
 
 
+class CheckResult(msgspec.Struct, frozen=True, kw_only=True):
+    """A check's latest result from one location. ``state`` is ``ok``, ``failing`` or ``unknown``."""
+
+    location: str
+    state: str = "unknown"
+    at: float | None = None
+
+
+class ZoneCell(msgspec.Struct, frozen=True, kw_only=True):
+    """The last minute's probes of one endpoint that one zone served. A :class:`Cell` has the canary's zone instead."""
+
+    zone: str
+    endpoint: str
+    verdict: str = "unobserved"
+    good: int = 0
+    bad: int = 0
+
+
+class Check(msgspec.Struct, frozen=True, kw_only=True):
+    """One check of a service."""
+
+    id: str
+    interval_seconds: float = 0.0
+    timeout_seconds: float = 0.0
+    results: list[CheckResult] = []
+
+
 class Service(msgspec.Struct, frozen=True, kw_only=True):
     """A row of ``GET /v1/services``; ``GET /v1/services/NAME`` adds the fields from ``at`` on."""
 
     name: str
+    title: str = ""
+    runbook: str | None = None
+    owner: str | None = None
+    needs: list[str] = []
     kind: str = "service"
     state: str = "unknown"
     since: float | None = None
@@ -363,8 +419,26 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     windows: dict[str, Window] = {}
     matrix: list[Cell] = []
     parts: list[ServiceComponent] = []
+    parts_omitted: int = 0
+    zones: list[ZoneCell] = []
+    checks: list[Check] = []
     blips: list[Incident] = []
     blips_total: int = 0
+
+    @property
+    def label(self) -> str:
+        """The name that people read."""
+        return self.title or self.name
+
+    @property
+    def runbook_url(self) -> str | None:
+        """The runbook, if it is a web address and so safe to link to."""
+        return self.runbook if self.runbook and self.runbook.lower().startswith(("http://", "https://")) else None
+
+    @property
+    def is_below_objective(self) -> bool:
+        """True if the availability is known and lower than the objective."""
+        return self.availability is not None and self.availability < (self.objective or 0.0)
 
     @property
     def budget_left(self) -> float | None:
@@ -428,6 +502,7 @@ class Services(msgspec.Struct, frozen=True, kw_only=True):
 
     at: float
     region: str = ""
+    time_zone: str = "UTC"
     counts: dict[str, int] = {}
     total: int = 0
     services: list[Service] = []
@@ -444,8 +519,20 @@ class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
     end: float | None = None
 
 
+class LocationCounts(msgspec.Struct, frozen=True, kw_only=True):
+    """The probes of one check from one location."""
+
+    location: str
+    check: str
+    good: int = 0
+    bad: int = 0
+
+
 class Series(msgspec.Struct, frozen=True, kw_only=True):
-    """One service over time; the first three fields come from its :class:`History`."""
+    """One service over time; the first three fields come from its :class:`History`.
+
+    ``interval_seconds`` is the time between its probes. ``locations`` is None unless it was requested and is known.
+    """
 
     start: float = 0.0
     step: float = 1.0
@@ -455,6 +542,19 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     p50_ms: list[float | None] = []
     p99_ms: list[float | None] = []
     incidents: list[IncidentSpan] = []
+    source: str | None = None
+    interval_seconds: float | None = None
+    locations: list[LocationCounts] | None = None
+
+    @property
+    def first_step(self) -> int | None:
+        """The index of the first step with attempts, or None if there is none."""
+        return next((index for index, good in enumerate(self.good) if good is not None), None)
+
+    @property
+    def first_data_at(self) -> float | None:
+        """The start of the first step with attempts, or None if there is none."""
+        return None if (index := self.first_step) is None else self.start + index * self.step
 
 
 class History(msgspec.Struct, frozen=True, kw_only=True):

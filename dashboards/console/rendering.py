@@ -1,6 +1,8 @@
 """Render the console's Jinja templates into HTTP responses (shell).
 
 Pages are cached very briefly, so browsers that request the same URL at the same time share one rendering.
+
+Every address in a page starts with the template variable ``root``, so that a proxy can serve the console under any path.
 """
 
 import asyncio
@@ -8,6 +10,7 @@ import gzip
 import re
 import time
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 from pathlib import Path
@@ -18,12 +21,15 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
-from dashboards.console import graphs, incident, overview, wording
-from dashboards.console.engine_client import NotFound, Standby, Unavailable
+from dashboards.console import graphs, incident, matrix, overview, service_detail, wording
+from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
+from dashboards.console.payloads import Services
+from fivenines_core.io.responses import accepts_gzip
 
 CACHE_SECONDS = 0.25
-ACCEPTS_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
-"""Matches an ``Accept-Encoding`` that allows gzip. ``gzip;q=0`` forbids it (RFC 9110 §12.5.3)."""
+TIME_ZONE_CACHE_SECONDS = 10.0
+PATH_PREFIX = re.compile(r"(/[\w~-][\w.~-]*)+/?", re.ASCII)
+"""A usable ``X-Forwarded-Prefix``: a plain path, which cannot name another host."""
 
 segment = partial(quote, safe="")
 """Percent-encodes a name as a single URL path segment."""
@@ -55,8 +61,10 @@ class _Rendered:
 class Renderer:
     """Renders templates, and briefly caches each rendered page by URL."""
 
-    def __init__(self, config: ConsoleConfig) -> None:
-        self._page_cache: dict[str, asyncio.Task[_Rendered]] = {}
+    def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient) -> None:
+        self._engine = engine
+        self._time_zone, self._time_zone_expires_at = "UTC", 0.0
+        self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
         self._templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
             autoescape=True,
@@ -66,23 +74,26 @@ class Renderer:
             auto_reload=False,
         )
         self._templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
-        self._templates.globals |= {"consoles": config.regions, "own_region": config.region}
+        self._templates.globals |= {"details": service_detail, "matrices": matrix}
+        self._templates.globals |= {"config": config}
         self._templates.filters["segment"] = segment
 
-    def render_text(self, view: View) -> str:
+    def render_text(self, view: View, request: web.Request) -> str:
         """Render a view to text."""
-        return self._templates.get_template(view.template).render(view.values)
+        common = {"url": request.rel_url, "root": root_of(request), "zone": self._time_zone, "now": time.time()}
+        return self._templates.get_template(view.template).render({**common, **view.values})
 
     def handler(self, viewer: Viewer) -> Handler:
         """Wrap a view function as a cached HTTP handler. The view must depend only on the request's URL."""
 
         async def handle(request: web.Request) -> web.Response:
             self._page_cache = {address: task for address, task in self._page_cache.items() if _is_fresh(task)}
-            if request.raw_path not in self._page_cache:
-                self._page_cache[request.raw_path] = asyncio.create_task(self._render(viewer, request))
-            page = await asyncio.shield(self._page_cache[request.raw_path])
+            key = (request.raw_path, root_of(request))
+            if key not in self._page_cache:
+                self._page_cache[key] = asyncio.create_task(self._render(viewer, request))
+            page = await asyncio.shield(self._page_cache[key])
             headers = {"Content-Type": "text/html; charset=utf-8", "Vary": "Accept-Encoding"}
-            if ACCEPTS_GZIP.search(request.headers.get("Accept-Encoding", "")):
+            if accepts_gzip(request):
                 headers["Content-Encoding"] = "gzip"
                 return web.Response(body=page.compressed, status=page.status, headers=headers)
             return web.Response(body=page.body, status=page.status, headers=headers)
@@ -94,12 +105,33 @@ class Renderer:
         self._page_cache.clear()
 
     async def _render(self, viewer: Viewer, request: web.Request) -> _Rendered:
-        try:
-            view = await viewer(request)
-        except Unavailable as error:
-            view = error_view(error, request)
-        values = {"url": request.rel_url, "now": time.time(), **view.values}
-        return _Rendered(view.status, self.render_text(View(view.template, values)).encode())
+        view, _ = await asyncio.gather(_view_or_error(viewer, request), self._refresh_time_zone())
+        return _Rendered(view.status, self.render_text(view, request).encode())
+
+    async def _refresh_time_zone(self) -> None:
+        """Follow the alarm engine's ``time_zone``, and keep the last known one while it is unavailable."""
+        if time.monotonic() >= self._time_zone_expires_at:
+            with suppress(Unavailable):
+                self._time_zone = (await self._engine.read("/v1/services?limit=0", Services)).time_zone
+                self._time_zone_expires_at = time.monotonic() + TIME_ZONE_CACHE_SECONDS
+
+
+def root_of(request: web.Request) -> str:
+    """Return the address of the home page as seen from the requested page; it ends with a slash.
+
+    It is relative unless the proxy names its prefix. That also covers a home page opened without the final slash.
+    """
+    prefix = request.headers.get("X-Forwarded-Prefix", "")
+    if PATH_PREFIX.fullmatch(prefix):
+        return f"{prefix.rstrip('/')}/"
+    return "../" * (request.rel_url.raw_path.count("/") - 1) or "./"
+
+
+async def _view_or_error(viewer: Viewer, request: web.Request) -> View:
+    try:
+        return await viewer(request)
+    except Unavailable as error:
+        return error_view(error, request)
 
 
 def error_view(error: Unavailable, request: web.Request) -> View:
@@ -109,7 +141,7 @@ def error_view(error: Unavailable, request: web.Request) -> View:
     if isinstance(error, Standby):
         title, status = "This is the standby", 200
         link = error.active_console and f"{error.active_console.rstrip('/')}{request.rel_url}"
-    return View("problem.html", {"title": title, "detail": str(error), "link": link, "now": time.time()}, status)
+    return View("problem.html", {"title": title, "detail": str(error), "link": link}, status)
 
 
 def _is_fresh(task: asyncio.Task[_Rendered]) -> bool:

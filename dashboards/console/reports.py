@@ -4,7 +4,7 @@ from aiohttp import web
 
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.payloads import Reports
-from dashboards.console.rendering import Renderer, View, error_view, segment
+from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
 
 DOWNLOAD_SECONDS = 300.0
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -32,8 +32,8 @@ class ReportPages:
         try:
             path = await self._resolve_path(request.match_info["period"], request.match_info.get("name"))
             if "name" not in request.match_info:
-                return web.Response(status=302, headers={"Location": path})
-            async with self._engine.stream(f"/v1{path}", DOWNLOAD_SECONDS) as source:
+                return web.Response(status=302, headers={"Location": root_of(request) + path})
+            async with self._engine.stream(f"/v1/{path}", DOWNLOAD_SECONDS) as source:
                 response.set_status(source.status)
                 for header in ("Content-Type", "Content-Disposition"):
                     if header in source.headers:
@@ -44,7 +44,8 @@ class ReportPages:
         except Unavailable as error:
             if not response.prepared:
                 view = error_view(error, request)
-                return web.Response(text=self._renderer.render_text(view), status=view.status, content_type="text/html")
+                text = self._renderer.render_text(view, request)
+                return web.Response(text=text, status=view.status, content_type="text/html")
             if request.transport:
                 request.transport.abort()  # so that a truncated file does not look complete
         return response
@@ -58,4 +59,4 @@ class ReportPages:
             raise NotFound(
                 f"The report for {period} has no file {name}" if files else f"There is no report for {period}"
             )
-        return f"/reports/{segment(period)}/{segment(name)}"
+        return f"reports/{segment(period)}/{segment(name)}"

@@ -1,13 +1,15 @@
 """Format numbers, times and scopes for display in the console, whose templates call this module ``say`` (pure).
 
 A scope is the thing that is measured or failing, such as a zone or a table. Percentages are rounded down, so 99.99991 %
-is never shown as 100 %. Times are UTC.
+is never shown as 100 %. A ``zone`` argument is the IANA name of the time zone to show times in.
 """
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
+
+from fivenines_core.model import formatting
 
 THIN = "\u202f"
 NOTHING = "–"
@@ -22,13 +24,6 @@ OPERATIONS = {
     "control": "control",
     "check": "check",
 }
-FAILURES = {
-    "deadline": "no answer in time",
-    "connect_refused": "connection refused",
-    "connect_timeout": "no connection in time",
-    "dns_empty": "the name has no address",
-    "dns_nxdomain": "the name does not exist",
-}
 SCOPE_LABELS = {
     "region": "region",
     "service": "service",
@@ -42,7 +37,7 @@ SCOPE_LABELS = {
     "table": "table",
     "partition": "partition",
     "observer": "canary host",
-    "observer_zone": "canaries in",
+    "observer_zone": "location",
 }
 
 
@@ -107,56 +102,42 @@ def milliseconds(value: float | None) -> str:
 
 
 def duration(seconds: float | None) -> str:
-    """Format a duration in its two largest units."""
-    if seconds is None:
-        return NOTHING
-    total = max(0.0, seconds)
-    if total < 10:
-        return f"{total:.1f}{THIN}s"
-    days, rest = divmod(int(total), 86400)
-    hours, rest = divmod(rest, 3600)
-    minutes, rest = divmod(rest, 60)
-    if days:
-        return f"{days}{THIN}d {hours}{THIN}h"
-    if hours:
-        return f"{hours}{THIN}h {minutes:02d}{THIN}min"
-    if minutes:
-        return f"{minutes}{THIN}min {rest:02d}{THIN}s"
-    return f"{rest}{THIN}s"
+    """Format a duration as pages and reports do, or return a dash if it is unknown."""
+    return NOTHING if seconds is None else formatting.duration(seconds)
 
 
 def seconds(value: float) -> str:
     """Format a short duration without needless digits: ``3 s``, ``1.5 s``, ``2 min``, ``2 min 30 s``."""
-    if value < 60:
-        return f"{round(value, 1):g}{THIN}s"
-    return f"{int(value // 60)}{THIN}min" if value % 60 == 0 else duration(value)
+    return f"{round(value, 1):g} s" if value < 60 else duration(value)
 
 
-def ago(at: float | None, now: float) -> str:
-    """Format the time elapsed between ``at`` and ``now``, as in ``4 min 10 s ago``."""
-    return NOTHING if at is None else f"{duration(round(now - at)) if now - at >= 1 else f'0{THIN}s'} ago"
+def _local(at: float, zone: str) -> datetime:
+    return datetime.fromtimestamp(at, ZoneInfo(zone))
 
 
-def clock(at: float | None) -> str:
-    """Format a time as ``09:00:01``, in UTC."""
-    return NOTHING if at is None else datetime.fromtimestamp(at, UTC).strftime("%H:%M:%S")
+def zone_name(at: float, zone: str) -> str:
+    """Return the abbreviation of a time zone at that time, such as ``CET`` or ``UTC+04``."""
+    return formatting.local_time(at, zone).rpartition(" ")[2]
 
 
-def stamp(at: float | None) -> str:
-    """Format a time as ``2026-11-23 09:00:01 UTC``."""
-    return NOTHING if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
+def clock(at: float | None, zone: str = "UTC") -> str:
+    """Format a time as ``09:00:01``."""
+    return NOTHING if at is None else f"{_local(at, zone):%H:%M:%S}"
 
 
-def minute(at: float | None, time_zone: str | None = None) -> str:
-    """Format a time as ``Mon 23 Nov 2026, 09:00 UTC``, or in ``time_zone`` if given."""
-    if at is None:
-        return NOTHING
-    return datetime.fromtimestamp(at, ZoneInfo(time_zone) if time_zone else UTC).strftime("%a %-d %b %Y, %H:%M %Z")
+def moment(at: float | None, zone: str, now: float | None = None) -> str:
+    """Format a time as ``09:00:01 CET``, with the date in front if ``now`` is on another day."""
+    return NOTHING if at is None else formatting.local_time(at, zone, now)
 
 
-def day(at: float) -> str:
-    """Format a date as ``23 Nov``, in UTC."""
-    return datetime.fromtimestamp(at, UTC).strftime("%-d %b")
+def minute(at: float | None, zone: str = "UTC") -> str:
+    """Format a time as ``Mon 23 Nov 2026, 09:00 CET``."""
+    return NOTHING if at is None else f"{_local(at, zone):%a %-d %b %Y, %H:%M} {zone_name(at, zone)}"
+
+
+def day(at: float, zone: str = "UTC") -> str:
+    """Format a date as ``23 Nov``."""
+    return f"{_local(at, zone):%-d %b}"
 
 
 def roughly(seconds: float) -> str:
@@ -167,9 +148,9 @@ def roughly(seconds: float) -> str:
     return f"{max(0, int(seconds))}{THIN}s"
 
 
-def since(at: float, now: float) -> str:
-    """Format a start time as ``since 09:00:01 UTC (4 min)``, with the date instead if it is a day or more ago."""
-    return f"since {clock(at) + ' UTC' if now - at < 86400 else day(at)} ({roughly(now - at)})"
+def since(at: float, now: float, zone: str) -> str:
+    """Format a start time as ``since 09:00:01 CET (4 min 10 s)``, with only the date if it is a day or more ago."""
+    return f"since {moment(at, zone) if now - at < 86400 else day(at, zone)} ({duration(now - at)})"
 
 
 def iso(at: float | None) -> str:
@@ -216,17 +197,9 @@ def plural(count: int, singular: str, plural_form: str | None = None) -> str:
 
 def listing(names: list[str]) -> str:
     """Join names as ``a, b and c``, or return a dash if there are none."""
-    if not names:
-        return NOTHING
-    return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]}"
+    return formatting.join_names(names) if names else NOTHING
 
 
 def phrase(reason: str | None) -> str:
     """Turn a reason code into a phrase: ``connect_refused`` → connect refused."""
     return (reason or "").replace("_", " ")
-
-
-def failure(reason: str) -> str:
-    """Describe a failure reason for a reader who does not know the reason codes."""
-    words = (word.upper() if word in ("http", "dns", "tls", "json") else word for word in reason.split("_"))
-    return FAILURES.get(reason) or " ".join(words)

@@ -33,7 +33,7 @@ _VERDICTS = {
     "not_enough_evidence": ("◐", "yellow"),
     "unobserved": ("·", "dim"),
 }
-_BANNER_STYLES = {"well": "green", "warn": "yellow", "hurt": "bold red", "blind": "bold yellow"}
+_BANNER_STYLES = {"healthy": "green", "warn": "yellow", "failing": "bold red", "unknown": "bold yellow"}
 _SEVERITIES = {"page": "bold red", "ticket": "yellow", "watch": "dim"}
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 

@@ -131,9 +131,8 @@ def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
     configured = config.cfa.objectives
     objectives = configured.model_copy(update={"tables": global_canaries.objectives(cluster) | configured.tables})
     cfa = _fill_defaults(config.cfa, cfa_values).model_copy(update={"objectives": objectives})
-    console = _fill_defaults(
-        config.console, {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
-    )
+    regions = {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
+    console = _fill_defaults(config.console, {"show_drills": True, **regions})
     sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
     resolved = resolve_monitoring(config.model_copy(update=sections), state_dir)
     return resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)})

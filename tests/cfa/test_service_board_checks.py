@@ -55,7 +55,7 @@ def test_after_a_blip_the_service_is_ok_and_the_blip_is_listed() -> None:
     evaluator = run(14, {"shop": range(4, 10)}, service("shop", 30.0))
     row = rows(evaluator)["shop"]
     assert (row["state"], row["pending_seconds"], row["incidents"]) == ("ok", None, [])
-    (blip,) = blips_view(list(filter(is_blip, evaluator.incidents())))["blips"]
+    (blip,) = blips_view(list(filter(is_blip, evaluator.incidents())), evaluator.config.inventory)["blips"]
     assert blip["closed_at"] - blip["first_failure_at"] == pytest.approx(6, abs=1)
     assert [span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)] == ["watch"]
 

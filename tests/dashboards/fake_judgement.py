@@ -14,13 +14,17 @@ from tests.dashboards import sample_services, samples
 
 @dataclass
 class Fake:
-    """``answers`` is a state of :mod:`samples`; ``hang`` makes it accept and never answer. ``hang_on``: only at that path."""
+    """``answers`` is a state of :mod:`samples`; ``hang`` makes it accept and never answer. ``hang_on``: only at that path.
+
+    A function in ``answers["history"]`` replaces the sample graphs.
+    """
 
     answers: dict[str, Any]
     url: str = ""
     hang: bool = False
     hang_on: str = ""
     asked: Counter[str] = field(default_factory=Counter)
+    posted: list[tuple[str, Any]] = field(default_factory=list)
 
     async def handle(self, request: web.Request) -> web.Response:
         """Any request."""
@@ -44,6 +48,11 @@ class Fake:
                 return web.json_response(incident)
         return self._of_services(request)
 
+    async def record(self, request: web.Request) -> web.Response:
+        """Accept any action."""
+        self.posted.append((request.path, await request.json()))
+        return web.json_response({})
+
     def _of_services(self, request: web.Request) -> web.Response:
         status, query = self.answers["status"], request.query
         mutes = status.get("mutes", []) + self.answers.get("planned", [])
@@ -54,9 +63,9 @@ class Fake:
             case ["services", name] if name in rows:
                 windows = {"5m": samples.window(60, 240), "1h": samples.window(3_360, 240), "1d": samples.window(0)}
                 parts = [{"scope": {"zone": "az1"}, "windows": windows}]
-                return web.json_response(status | rows[name] | {"windows": windows, "parts": parts})
+                return web.json_response(status | {"windows": windows, "parts": parts} | rows[name])
             case ["history"]:
-                return web.json_response(sample_services.history(query.getall("service"), query["range"], status["at"]))
+                return web.json_response(self.answers.get("history", sample_services.history)(query, status["at"]))
             case ["maintenance" | "silences" as kind]:
                 return web.json_response({kind: [mute for mute in mutes if kind.startswith(mute["kind"])]})
             case ["reports"]:
@@ -72,6 +81,7 @@ async def serving(answers: dict[str, Any]) -> AsyncIterator[Fake]:
     fake = Fake(answers)
     app = web.Application()
     app.router.add_get("/{path:.*}", fake.handle)
+    app.router.add_post("/{path:.*}", fake.record)
     runner = web.AppRunner(app, shutdown_timeout=0.1)
     await runner.setup()
     site = web.TCPSite(runner, "127.0.0.1", 0)

@@ -5,17 +5,16 @@ import random
 from collections import Counter
 from typing import Any
 
-from dashboards.console.wording import clock
+from cfa.api.services.history import step_starts, steps_between
 from tests.dashboards import samples
 
 INCIDENT_ID = "i-service-shop-zone-az1"
-RANGES = {"1h": (12, 300), "1d": (96, 900), "30d": (120, 21_600), "90d": (90, 86_400)}
-OUTAGES = {"shop": {30: 240, 50_000: 90, 16 * 86_400: 500, 61 * 86_400: 3_000}, "carts": {23 * 86_400: 400}}
-"""Failed attempts, by the seconds that have passed since."""
+OUTAGES = {"shop": {0: 250, 50_000: 90, 16 * 86_400: 500, 61 * 86_400: 3_000}, "carts": {23 * 86_400: 400}}
+"""The length of each outage, by the seconds since its end."""
 
 
 def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
-    """A well service that was asked every second for 30 days, with changes."""
+    """A healthy service that was probed every second for 30 days, with changes."""
     total = 30 * 86_400
     return {
         "name": name, "state": "ok", "since": None, "incidents": [], "source": "canaries", "objective": 0.999, "slow_ms": 200,
@@ -27,11 +26,12 @@ def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
 def outage(now: float, **changes: Any) -> dict[str, Any]:
     """The shop has answered 500 in one zone for four minutes."""
     first, hosts = now - 250, [f"{zone}-canary-1" for zone in samples.ZONES]
-    example = {"reason": "unexpected_status", "status": 500, "address": "10.0.1.5:443", "asked": "POST https://shop.example/orders", "detail": "status 500, expected 200"}  # fmt: skip
+    example = {"reason": "unexpected_status", "status": 500, "address": "10.0.1.5:443", "asked": "POST https://shop.example/orders", "detail": "status 500, expected 200",
+               "body": '{"error": "database is read-only"}', "headers": {"content-type": "application/json", "server": "nginx"}}  # fmt: skip
     return samples.incident(
         id=INCIDENT_ID, scope={"service": "shop", "zone": "az1"}, services=["shop"], first_failure_at=first, opened_at=first + 2,
         paged_at=first + 3, told={"oncall": first + 3, "chat": first + 4}, reasons={"unexpected_status": 240},
-        summary=f"shop, az1 (10.0.1.5): HTTP 500 on POST /orders, 100 % since {clock(first)}; 240 of 240 attempts failed",
+        title="shop: HTTP 500 on POST /orders in az1", next_steps=["check its log and its last deployment", "take az1 out of the load balancer"],
         evidence=samples.incident()["evidence"] | {"failures": 240, "attempts": 240, "share_low": 0.99, "budget_burned": 0.092},
         examples=[example | {"at": first + n, "host": host} for n, host in enumerate(hosts)], witnesses={"bad": hosts},
         servers={"verdict": "unknown"}, blast_radius={"endpoints": ["shop-orders"], "operations": ["check"], "tables": ["shop"]},
@@ -42,10 +42,28 @@ def outage(now: float, **changes: Any) -> dict[str, Any]:
 def bad_night(now: float = samples.NOW) -> dict[str, Any]:
     """A state like those of :mod:`samples`, with services, a maintenance window and a report."""
     down = outage(now)
-    slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", summary="carts: answers are slower than 200 ms")  # fmt: skip
-    over = outage(now - 50_000, id="i-earlier", state="closed", closed_at=now - 50_160)
+    slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", services=["carts"], title="carts: responses are slower than 200 ms")  # fmt: skip
+    over = outage(
+        now - 50_000,
+        id="i-earlier",
+        state="closed",
+        closed_at=now - 50_160,
+        ended_at=now - 50_170,
+        duration_seconds=80.0,
+        next_steps=[],
+    )
     services = [
-        row("shop", 830, state="failing", since=now - 250, incidents=[down], budget_gone_at=now + 26_400),
+        row(
+            "shop",
+            830,
+            state="failing",
+            since=now - 250,
+            incidents=[down],
+            budget_gone_at=now + 26_400,
+            owner="Payments team",
+            runbook="https://wiki.example/shop",
+            needs=["login"],
+        ),
         row("carts", 400, state="degraded", since=now - 3_250, incidents=[slow]),
         row("invoices", state="unknown", good=0, availability=None, budget_remaining=None),
         *(
@@ -70,23 +88,31 @@ def listing(answers: dict[str, Any], search: str) -> dict[str, Any]:
     found = [one for one in rows if search in one["name"]]
     down = [one for one in status.get("targets", []) if not one["up"]]
     return {
-        "at": status["at"], "region": status.get("region"), "counts": Counter(one["state"] for one in rows), "total": len(found),
+        "at": status["at"], "region": status.get("region"), "time_zone": status.get("time_zone", "UTC"), "counts": Counter(one["state"] for one in rows), "total": len(found),
         "services": found, "incidents": answers["open"], "incidents_open": len(answers["open"]),
         "monitoring": status | {"reason": answers["ready"], "canaries": {"heard": 3, "known": 3}, "targets_down": down},
     }  # fmt: skip
 
 
-def history(names: list[str], span: str, now: float) -> dict[str, Any]:
+def history(query: Any, now: float) -> dict[str, Any]:
     """``GET /v1/history``."""
-    count, step = RANGES[span]
-    start = (now // step - count + 1) * step
+    if "range" in query:
+        starts = step_starts(query["range"], now)
+    else:
+        starts = steps_between(float(query["start"]), min(now, float(query.get("end", now))), now, is_probed=True)
+    names, start, step, count = query.getall("service"), starts.start, starts.step, len(starts)
     found: dict[str, Any] = {}
     for name in names:
         outages, noise = OUTAGES.get(name, {}), random.Random(name)
-        bad = [sum(n for ago, n in outages.items() if (now - ago - start) // step == i) for i in range(count)]
+        bad = [int(sum(max(0, min(now - ago, at + step) - max(now - ago - n, at)) for ago, n in outages.items())) for at in starts]  # fmt: skip
         p50 = [34 + 8 * math.sin(i / 13) + noise.uniform(0, 4) for i in range(count)]
         p99 = [2 * ms + noise.uniform(0, 25) + 180 * (name == "carts" and start + i * step > now - 4_000) for i, ms in enumerate(p50)]  # fmt: skip
-        series = {"good": [step - n for n in bad], "bad": bad, "p50_ms": p50, "p99_ms": p99}
+        series = {
+            "good": [min(step, int(now - at)) - n for at, n in zip(starts, bad, strict=True)],
+            "bad": bad,
+            "p50_ms": p50,
+            "p99_ms": p99,
+        }
         spells = [{"start": now - ago - n, "end": now - ago if ago > 60 else None} for ago, n in outages.items()]
         found[name] = dict.fromkeys(series, [None] * count) if name == "invoices" else series | {"incidents": spells}
     return {"start": start, "step": step, "services": found}

@@ -112,6 +112,7 @@ def incident(**changes: Any) -> dict[str, Any]:
         "id": INCIDENT_ID, "state": "open", "severity": "page", "scope": {"zone": "az1"}, "connection": None,
         "operations": ["read", "write"], "side": "both", "opened_at": NOW - 20, "first_failure_at": NOW - 21.9,
         "paged_at": NOW - 17.5, "closed_at": None, "closed_reason": None, "reason": "evidence_and_sustained_failure",
+        "title": "store: down in zone az1", "next_steps": [] if changes.get("state") == "closed" else ["shift traffic away from az1"],
         "summary": "az1 fails reads and writes for canaries in az2 and az3: 96 of 96 attempts since 15:59:38",
         "evidence": {"failures": 96, "attempts": 96, "share": 1.0, "share_low": 0.9614, "share_high": 1.0, "log_evidence": 61.2,
                      "log_threshold": 24.1, "hosts": ["az2-canary-1", "az3-canary-1"], "budget_burned": 0.005,

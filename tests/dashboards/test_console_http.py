@@ -44,7 +44,7 @@ async def test_a_hanging_judgement_does_not_hang_the_console(start: Start) -> No
         )
         assert waited() < 3.5
         assert (health, status) == (503, 200)
-        assert "did not answer within 2 s" in reason
+        assert "did not respond within 2 s" in reason
         assert "No alarm engine" in page
 
 
@@ -67,15 +67,15 @@ async def test_many_browsers_cost_one_question(start: Start) -> None:
 @pytest.mark.parametrize(
     ("name", "path", "words"),
     [
-        ("well", "/", ["All well", "99.9992", "99\u202f% of budget left"]),
+        ("well", "/", ["All healthy", "99.9992", "99\u202f% of budget left"]),
         ("well", "/scopes", ["99.9992", "Zone × endpoint"]),
         ("well", "/services/store?range=nonsense", ["dualstack", "30 of 30 attempts good"]),
-        ("zone_down", "/?offset=-1&state=x", ["Zone az1: connection refused", "Since 15:59:38 UTC (21\u202fs)", "100\u202f% of these"]),
+        ("zone_down", "/?offset=-1&state=x", ["store: down in zone az1", "Since 15:59:38 UTC (22 s)", "100\u202f% of these"]),
         ("zone_down", "/monitoring", ["az1-router-1 and az1-router-2", "control echo failed", "4 attempts: connect refused"]),
         ("operated", "/", ["Maintenance: zone az1", "Silence: endpoint fips"]),
         ("operated", "/maintenance", ["power works", "endpoint fips, writes only"]),
         ("starting", "/", ["the monitoring is incomplete", "48 of 72 cells"]),
-        ("no_data", "/", ["No data for 14\u202fs", "rows past"]),
+        ("no_data", "/", ["No data for 14\u202fs", "stack past"]),
     ],
 )  # fmt: skip
 async def test_the_page_is_complete_without_javascript(start: Start, name: str, path: str, words: list[str]) -> None:
@@ -104,7 +104,9 @@ async def test_everything_is_escaped() -> None:
     evil = "<script>alert(1)</script>\"'"
     answers = samples.state("zone_down")
     answers["open"] = [
-        samples.incident(summary=evil, scope={"zone": evil}, reasons={evil: 1}, witnesses={"bad": [evil]}),
+        samples.incident(
+            title=evil, next_steps=[evil], scope={"zone": evil}, reasons={evil: 1}, witnesses={"bad": [evil]}
+        ),
     ]
     answers["status"]["region"] = evil
     answers["status"]["recused"] = [{"host": evil, "reasons": [evil]}]
@@ -151,7 +153,7 @@ async def test_a_slow_ledger_does_not_delay_the_state(start: Start) -> None:
     async with start("zone_down") as running:
         running.fake.hang_on = "/v1/history"
         page = (await get(running.url))[1]
-    assert 'class="row hurt"' in page
+    assert 'class="row failing' in page
     assert "Loading…" in page
 
 
@@ -166,7 +168,7 @@ async def test_closed_reading_needs_the_login_even_if_services_are_published(tmp
 async def test_reports_are_listed_and_passed_on() -> None:
     """A period leads to its web page, which may run no script; what is not listed is not found."""
     async with console(sample_services.bad_night()) as running:
-        assert 'href="/reports/2025-W47/report.csv"' in (await get(f"{running.url}/reports"))[1]
+        assert 'href="./reports/2025-W47/report.csv"' in (await get(f"{running.url}/reports"))[1]
         _, page, headers = await get(f"{running.url}/reports/2025-W47")
         assert page == "report.html of 2025-W47"
         assert headers["Content-Security-Policy"].startswith("default-src 'none'")

@@ -10,7 +10,7 @@ from tests.dashboards.conftest import console
 
 
 def cards(name: str) -> list[incident.IncidentCard]:
-    return [incident.card(msgspec.convert(one, Incident), samples.NOW) for one in samples.state(name)["open"]]
+    return [incident.card(msgspec.convert(one, Incident), samples.NOW, "UTC") for one in samples.state(name)["open"]]
 
 
 def test_a_card_says_who_took_it_or_that_nobody_did() -> None:
@@ -18,7 +18,7 @@ def test_a_card_says_who_took_it_or_that_nobody_did() -> None:
     taken, muted = cards("operated")
     assert [chip for card in (taken, muted) for chip in card.chips] == [
         "acknowledged by bob, 15:59:48",
-        "opened again 1 time",
+        "reopened 1 time",
         "muted by m-4f1c22aa",
     ]
     assert cards("zone_down")[0].chips == ("not acknowledged",)
@@ -33,8 +33,8 @@ async def test_notes_are_shown_as_text_and_parts_as_links() -> None:
         async with session.get(f"{running.url}/incidents/{answers['closed'][0]['id']}") as answer:
             over = await answer.text()
     assert "certificate &lt;b&gt;expired&lt;/b&gt;" in page
-    assert 'href="/incidents/i-20251124-155900-zone-az2-endpoint-fips"' in page
-    assert "182 successes by 3 witnesses" in over
+    assert 'href="../incidents/i-20251124-155900-zone-az2-endpoint-fips"' in page
+    assert "182 successes from 3 observers" in over
 
 
 async def test_an_incident_that_another_one_explains_says_so_and_leads_there() -> None:
@@ -49,5 +49,5 @@ async def test_an_incident_that_another_one_explains_says_so_and_leads_there() -
         async with session.get(f"{running.url}/incidents") as answer:
             overview = await answer.text()
     assert "another incident explains it" in page
-    assert 'Explained by</dt><dd><a href="/incidents/i-1-zone-az1"' in page
+    assert 'href="../incidents/i-1-zone-az1"' in page
     assert ">page, muted<" in overview

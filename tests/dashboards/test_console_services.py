@@ -1,4 +1,4 @@
-"""What the console makes of services: folding, budgets, graphs, advice and typed times."""
+"""What the console makes of services: folding, budgets, graphs and typed times."""
 
 from datetime import datetime
 from fnmatch import fnmatchcase
@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec import convert
 
-from dashboards.console import advice, graphs, incident, overview
+from dashboards.console import graphs, incident, overview
 from dashboards.console.mute_form import MuteForm, to_request_body
 from dashboards.console.payloads import Incident, IncidentSpan, Monitoring, Series, Service, Services
 from tests.dashboards.sample_services import listing, outage, row
@@ -26,11 +26,11 @@ def test_only_well_services_fold(troubled: int, well: int, rows: int) -> None:
 
 
 def test_the_headline_is_the_page_that_nobody_attends_to() -> None:
-    """Without an incident, a service without data is named instead of "All well"."""
+    """Without an incident, a service without data is named instead of "All healthy"."""
     others = outage(NOW, acknowledged_by="ops"), outage(NOW, severity="ticket")
     assert overview.headline(listed([], *others, outage(NOW, id="new")), None).incident.id == "new"
     assert overview.headline(listed([row("a", state="unknown"), row("b")]), None).title == "a: no data"
-    assert overview.headline(listed([row("b")]), "Cannot reach it").mood == "blind"
+    assert overview.headline(listed([row("b")]), "Cannot reach it").mood == "unknown"
 
 
 def test_the_headline_says_why_there_is_no_data() -> None:
@@ -40,19 +40,11 @@ def test_the_headline_says_why_there_is_no_data() -> None:
     assert "the disk is full" in overview.headline(convert(listing(answers, ""), Services), None).detail
 
 
-def test_customers_do_not_see_a_certificate_that_is_to_be_renewed() -> None:
-    """They do see a ticket about failed requests."""
-    for changes, public in (({"operations": [], "evidence": {}}, "ok"), ({}, "degraded")):
-        ticket = outage(NOW, severity="ticket", **changes)
-        found = listed([row("shop", state="degraded", incidents=[ticket])], ticket)
-        assert overview.public_state(found.services[0], found) == public
-
-
 def test_a_collector_that_does_not_answer_is_named() -> None:
     """With its reason; one that answers is not."""
     feeds = [{"url": "http://one", "ok": True}, {"url": "http://two", "error": "disk full"}]
     found = overview.problems(convert({"ready": True, "feeds": feeds}, Monitoring))
-    assert found == ["Collector http://two does not answer: disk full"]
+    assert found == ["Collector http://two does not respond: disk full"]
 
 
 @pytest.mark.parametrize(
@@ -76,35 +68,37 @@ def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
     spells = [IncidentSpan(start=10, end=10, severity="ticket"), IncidentSpan(start=75), IncidentSpan(start=-9, end=-1)]
     graph = graphs.availability(Series(step=25, good=[4, None, 4, 1], bad=[0, None, 0, 3], incidents=spells), 0.99)
     assert graph.lines == {"availability": "M0.0,0 12.5,0H25.0M50.0,0 62.5,0 87.5,75H100.0"}
-    assert graph.bands == [graphs.Band("blind", 25, 25), graphs.Band("warn", 9.6, 0.8), graphs.Band("hurt", 75, 25)]
+    assert graph.bands == [
+        graphs.Band("unknown", 25, 25),
+        graphs.Band("warn", 9.6, 0.8),
+        graphs.Band("failing", 75, 25),
+    ]
     assert graph.limit == 1
 
 
 def test_a_day_is_green_only_if_it_met_the_objective() -> None:
     """Exactly at the objective counts as met; a day without data does not."""
     days = graphs.days(Series(good=[999, 998, 900, None], bad=[1, 2, 100, None]), 0.999)
-    assert [mood for mood, _ in days] == ["well", "warn", "hurt", "blind"]
+    assert [mood for mood, _ in days] == ["healthy", "warn", "failing", "unknown"]
 
 
-@pytest.mark.parametrize(
-    ("reason", "status", "phase", "words"),
-    [
-        ("unexpected_status", 500, "answer", "read its log"),
-        ("unexpected_status", 502, "answer", "backends"),
-        ("unexpected_status", 401, "answer", "credentials"),
-        ("json_mismatch", 200, "answer", "not what the check expects"),
-        ("connect_refused", None, "connecting", "Nothing listens"),
-        ("deadline", None, "waiting for the answer", "overload"),
-        ("certificate_expired", None, "TLS handshake", "renew"),
-        ("dns_nxdomain", None, "name lookup", "DNS records"),
-    ],
-)
-def test_advice_fits_the_failure(reason: str, status: int | None, phase: str, words: str) -> None:
-    """It follows the most frequent reason, not the first example."""
-    examples = [{"at": NOW, "reason": "tls_error"}, {"at": NOW, "reason": reason, "status": status}]
-    found = convert(outage(NOW, reasons={reason: 9, "tls_error": 1}, examples=examples), Incident)
-    assert words in advice.first_steps(found)[0]
-    assert ("Phase", phase) in incident.build_detail(found, NOW).came_back
+def test_graphs_begin_with_the_first_result() -> None:
+    fitted = graphs.fit(Series(start=100, step=10, good=[None, None, 4, 1, None], bad=[None, None, 0, 3, None]))
+    assert (fitted.start, fitted.good) == (120, [4, 1])
+    assert graphs.availability(fitted, 0.99).bands == []
+
+
+def test_a_rarely_probed_service_has_gaps_only_where_probes_are_missing() -> None:
+    good = [1, None, None, 1, *[None] * 10, 1, None]
+    series = Series(step=10, good=good, bad=[good and 0 for good in good], interval_seconds=30)
+    assert graphs.availability(series, 0.99).bands == [graphs.Band("unknown", 62.5, 25)]
+
+
+def test_daily_bars_begin_on_the_second_day() -> None:
+    def bars(days: int) -> int:
+        return len(graphs.days(Series(good=[None] * (90 - days) + [9] * days, bad=[0] * 90), 0.99))
+
+    assert [bars(days) for days in (0, 1, 2, 40)] == [0, 0, graphs.DAY_BARS_MIN, 40]
 
 
 def test_a_silence_matches_an_address_with_brackets() -> None:
@@ -133,18 +127,3 @@ def test_a_mistake_in_the_form_is_named(typed: dict[str, str], words: str) -> No
     """Nothing is guessed."""
     with pytest.raises(ValueError, match=words):
         to_request_body(convert({"by": "ops", "scope": {}, "duration": "1h"} | typed, MuteForm))
-
-
-@pytest.mark.parametrize(
-    ("end", "mood", "words"),
-    [
-        ({"recovery": {"successes": 46}}, "well", "it is over"),
-        ({"recovery": {"successes": 0}}, "blind", "before any request succeeded"),
-        ({"folded_into": "i-region"}, "blind", "broader incident"),
-    ],
-)
-def test_a_closed_incident_is_not_always_a_recovery(end: dict[str, Any], mood: str, words: str) -> None:
-    """One that was folded, or closed while it still failed, is not green."""
-    page = incident.build_detail(convert(outage(NOW, state="closed", **end), Incident), NOW)
-    assert page.card.mood == mood
-    assert words in page.next_steps[0]

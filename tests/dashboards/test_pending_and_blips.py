@@ -8,11 +8,11 @@ import pytest
 from msgspec import convert
 from rich.console import Console, RenderableType
 
-from dashboards.console import incident, overview
-from dashboards.console.payloads import Incident, Service
+from dashboards.console import overview
+from dashboards.console.payloads import Service
 from fivenines.commands.overview import render_service_detail
 from tests.dashboards.conftest import console
-from tests.dashboards.sample_services import outage, row
+from tests.dashboards.sample_services import row
 from tests.dashboards.samples import NOW, state
 
 BLIP = {"id": "i-blip", "title": "shop: HTTP 502 on GET /", "first_failure_at": NOW - 906, "closed_at": NOW - 900}
@@ -49,9 +49,3 @@ async def test_the_console_shows_the_same() -> None:
 @pytest.mark.parametrize("changes", [{"state": "maintenance"}, {"state": "failing"}, {"pending_seconds": None}])
 def test_only_a_pending_service_counts_down(changes: dict[str, Any]) -> None:
     assert overview.page_countdown(convert(PENDING | changes, Service)) == ""
-
-
-def test_a_title_is_preferred_to_the_summary() -> None:
-    assert (
-        incident.headline(convert(outage(NOW, title="db: refused; shop fails"), Incident)) == "db: refused; shop fails"
-    )

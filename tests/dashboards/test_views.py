@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboards.console import advice, banner, budget, incident, matrix, payloads
+from dashboards.console import banner, budget, evidence, matrix, payloads
 from fivenines.commands.views import describe_slow_detection
 from tests.dashboards import samples
 
@@ -31,10 +31,10 @@ def judged(state: SimpleNamespace, problem: str | None = None) -> banner.Banner:
 @pytest.mark.parametrize(
     ("name", "mood", "title"),
     [
-        ("well", "well", "All well"),
-        ("zone_down", "hurt", "1 incident"),
+        ("well", "healthy", "All healthy"),
+        ("zone_down", "failing", "1 incident"),
         ("starting", "warn", "Measuring… 48 of 72 cells"),
-        ("no_data", "blind", "No data for 14\u202fs"),
+        ("no_data", "unknown", "No data for 14 s"),
     ],
 )
 def test_the_banner_says_the_state(name: str, mood: str, title: str) -> None:
@@ -46,7 +46,7 @@ def test_the_banner_says_the_state(name: str, mood: str, title: str) -> None:
 def test_an_unreachable_judgement_makes_everything_the_past() -> None:
     """What was well is not shown as well when nobody says so any more."""
     told = judged(known("well"), "cannot be reached")
-    assert told.mood == "blind"
+    assert told.mood == "unknown"
     assert "cannot be reached" in told.detail
 
 
@@ -64,7 +64,7 @@ def test_what_is_asked_and_has_never_answered_is_red() -> None:
     silent = payloads.Cell(zone="az1", endpoint="carts", operation="write", connection="fresh", unobserved=30)
     status = msgspec.structs.replace(state.status, matrix=[*state.status.matrix, silent], ready=False)
     told = banner.choose_banner(status, None, ())
-    assert (told.mood, told.title) == ("hurt", "carts has never answered")
+    assert (told.mood, told.title) == ("failing", "carts has never responded")
     (page, *_) = known("zone_down").open_incidents
     assert banner.choose_banner(status, None, [msgspec.structs.replace(page, severity="ticket")]) == told
     assert banner.choose_banner(status, None, [page]).title == "1 incident"
@@ -80,9 +80,9 @@ def test_cells_that_are_asked_seldom_are_waited_for_and_not_missed() -> None:
     nothing = {"good": 0, "bad": 0, "verdict": "unobserved"}
     waiting = [cell | nothing | {"due_in_seconds": due} for cell, due in zip(cells, (40.0, 40.0, 55.0), strict=False)]
     told = judged(known("well", matrix=[*waiting, *cells[3:]]))
-    assert told.mood == "well"
+    assert told.mood == "healthy"
     assert "69 of 72 cells" in told.detail
-    assert "3 that are asked seldom have their turn within 55 s" in told.detail
+    assert "3 rarely probed ones are due within 55 s" in told.detail
 
 
 def test_failures_without_incident_are_told() -> None:
@@ -94,21 +94,19 @@ def test_failures_without_incident_are_told() -> None:
 def test_failures_of_an_incident_that_has_just_closed_are_told_as_its_own() -> None:
     """What was paged a minute ago is not called "not enough for an alarm"; what closed earlier explains nothing."""
     state = known("well", matrix=samples.matrix({"az3": (29, 1)}))
-    incident_over = msgspec.convert(
-        samples.incident(state="closed", closed_at=samples.NOW - 20, scope={"zone": "az3"}), payloads.Incident
-    )
+    incident_over = msgspec.convert(samples.incident(state="closed", closed_at=samples.NOW - 20), payloads.Incident)
     told = banner.choose_banner(state.status, None, (), [incident_over])
-    assert told.title == "An incident is just over"
-    assert told.detail.startswith("Zone az3 has recovered, closed at ")
+    assert told.title == "An incident was just resolved"
+    assert told.detail.startswith("store: down in zone az1; ")
     long_over = msgspec.structs.replace(incident_over, closed_at=samples.NOW - 61)
     taken_in = msgspec.structs.replace(incident_over, folded_into="i-other")
     assert banner.choose_banner(state.status, None, (), [long_over, taken_in]).title == "No incident, a few failures"
 
 
 def test_a_calm_minute_after_a_bad_one_says_so() -> None:
-    """All well now, and the last five minutes were not."""
+    """All healthy now, and the last five minutes were not."""
     told = judged(known("well", availability=samples.availability(96)))
-    assert told.mood == "well"
+    assert told.mood == "healthy"
     assert told.detail.endswith("Over the last 5 minutes, reads and writes are below the objective.")
 
 
@@ -126,13 +124,15 @@ def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
     verdict=st.sampled_from(["ok", "breach", "not_enough_evidence", "unobserved", "something_new"]),
 )  # fmt: skip
 def test_what_nobody_observed_is_never_green(good: int, bad: int, verdict: str) -> None:
-    """A tile is green only with an answer that counts and a verdict that says ok; the same for a window."""
+    """A tile or window is green only with results and the verdict ok. A tile is also green with a few successes alone."""
     cell = payloads.Cell(
         zone="az1", endpoint="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad
     )
     window = payloads.Window(good=good, bad=bad, verdict=verdict)
     green = good + bad > 0 and verdict == "ok"
-    assert (matrix.build_tile(cell).verdict == "ok") == green
+    assert (matrix.build_tile(cell).verdict == "ok") == (
+        green or (good > bad == 0 and verdict == "not_enough_evidence")
+    )
     assert (budget.window_display(window).verdict == "ok") == green
 
 
@@ -151,8 +151,10 @@ def test_what_nobody_means_to_ask_is_not_unobserved() -> None:
     )
     row = matrix.build_matrix([*store, shop]).rows[0]
     card = next(card for card in row.cards if card.endpoint == "shop")
-    assert [(line.name, [tile.verdict for tile in line.tiles]) for line in card.lines] == [("check", ["ok", "unasked"])]
-    assert (card.verdict, row.unseen) == ("ok", 0)
+    assert [(line.name, [tile.verdict for tile in line.tiles]) for line in card.lines] == [
+        ("check", ["ok", "unprobed"])
+    ]
+    assert row.unseen == 0
 
 
 def test_the_matrix_keeps_its_order() -> None:
@@ -186,52 +188,31 @@ def test_what_is_asked_seldom_says_how_late_an_outage_is_seen() -> None:
     groups = budget.build_groups([*read.availability, *read.seen_late])
     said = {row.scope: row.late for group in groups for row in group.rows}
     after = "an outage is seen after"
-    assert said == {"local": "", "shop": f"{after} 1\u202fh 00\u202fmin", "orders": f"{after} 5\u202fh 00\u202fmin"}
+    assert said == {"local": "", "shop": f"{after} 1 h", "orders": f"{after} 5 h"}
     assert describe_slow_detection(status) == f"shop reads, {said['shop']}; orders reads, {said['orders']}"
 
 
 def test_windows_say_n_and_what_is_missing() -> None:
     """A window shows its n; without data it says no data."""
     some = budget.window_display(payloads.Window(good=9000, bad=0, verdict="not_enough_evidence"))
-    assert some.note == "n 9\u202f000"
-    assert "not enough evidence" in some.title
+    assert some.note == "0 of 9\u202f000 failed"
+    assert "too few requests" in some.title
     assert budget.window_display(payloads.Window()).value == "no data"
 
 
-def test_the_incident_answers_what_one_asks_at_three_in_the_morning() -> None:
-    """What, since when, how much, how sure, by whom and by whom not, what the servers say, what to do."""
-    page = incident.build_detail(known("zone_down").open_incidents[0], samples.NOW)
-    answers = {fact.question: fact.answer for fact in page.card.facts}
-    assert answers["What is hurt"] == "Reads and writes"
-    assert answers["Since"] == "15:59:38"
-    assert answers["How much fails"] == "100\u202f%"
-    assert page.sure.answer == "Once in > 1000 billion years"
-    assert (page.good, page.recused) == ("az3-canary-2", "az1-canary-1")
-    assert page.servers == "The servers are silent"
-    assert page.next_steps[0].startswith("Shift traffic away from az1")
-    assert any(shot.request_id.startswith("Q7N1") for shot in page.shots)
+def test_the_summary_of_the_matrix_adds_up_each_endpoint() -> None:
+    endpoints, rows = matrix.summarise(known("zone_down").status.matrix)
+    assert endpoints == samples.ENDPOINTS
+    assert [(tiles[0].verdict, tiles[0].note) for tiles in rows.values()] == [
+        ("unobserved", ""),
+        ("breach", "66 of 180"),
+        ("not_enough_evidence", "6 of 180"),
+    ]
 
 
-@pytest.mark.parametrize(
-    "scope",
-    [
-        {"zone": "az1"}, {"endpoint": "fips"}, {"zone": "az1", "endpoint": "fips"}, {"router": "r"}, {"node": "n"}, {"table": "t"},
-        {"partition": "p", "table": "t"}, {"observer": "o"}, {"observer_zone": "az1"}, {"region": "local"}, {}, {"new": "thing"},
-    ],
-)  # fmt: skip
-def test_every_scope_has_advice(scope: dict[str, str]) -> None:
-    """Nobody who was woken reads an empty list, or a placeholder."""
-    for server_verdict in ("ok", "bad", "silent", "unknown", ""):
-        failure = samples.incident(scope=scope, reasons={"dns_empty": 3}, servers={"verdict": server_verdict})
-        steps = advice.first_steps(msgspec.convert(failure, payloads.Incident))
-        assert len(steps) >= 3
-        assert "does not resolve" in steps[0]
-        assert not any("{" in step for step in steps)
-
-
-def test_a_closed_incident_asks_for_nothing() -> None:
-    """It is over, and says how long it lasted."""
-    page = incident.build_detail(known("well").closed_incidents[0], samples.NOW)
-    assert page.card.state == "over"
-    assert "lasted" in page.card.facts[0].support
-    assert page.next_steps[0].startswith("Nothing now")
+def test_the_evidence_has_the_statistics_and_the_observers() -> None:
+    section = evidence.build(known("zone_down").open_incidents[0])
+    facts = dict(section.facts)
+    assert "once in > 1000 billion years" in facts["Confidence"]
+    assert (facts["Healthy from"], facts["Not trusted"]) == ("az3-canary-2", "az1-canary-1")
+    assert [bar.phrase for bar in section.reasons] == ["connection refused", "HTTP 500", "timeout"]

@@ -38,12 +38,10 @@ def test_an_objective_is_shown_as_it_was_written(ratio: float, text: str) -> Non
     assert wording.objective(ratio) == f"{text}{wording.THIN}%"
 
 
-@pytest.mark.parametrize(
-    ("seconds", "text"), [(0.64, "0.6 s"), (14, "14 s"), (192, "3 min 12 s"), (7500, "2 h 05 min"), (273600, "3 d 4 h"), (-1, "0.0 s")]
-)  # fmt: skip
-def test_durations_have_two_units_at_most(seconds: float, text: str) -> None:
-    """The two largest."""
-    assert wording.duration(seconds).replace(wording.THIN, " ") == text
+def test_times_follow_the_time_zone() -> None:
+    at = 1_764_025_200.0  # 24 November 2025, 23:00 UTC
+    assert wording.minute(at, "Europe/Berlin") == "Tue 25 Nov 2025, 00:00 CET"
+    assert wording.since(at, at + 73, "Asia/Dubai") == "since 03:00:00 UTC+04 (1 min 13 s)"
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ from tests.site import Site, site
 pytestmark = [pytest.mark.end_to_end, pytest.mark.slow, pytest.mark.peer("chromium")]
 
 NOTE_WHEN_THE_ROW_TURNS = """new MutationObserver(() => {
-    if (document.querySelector("#service-shop.hurt")) window.turnedAt ??= Date.now() / 1000;
+    if (document.querySelector("#service-shop.failing")) window.turnedAt ??= Date.now() / 1000;
 }).observe(document.body, {subtree: true, attributes: true, childList: true})"""
 POST_FROM_HERE = """([url, token]) => Promise.allSettled(["cors", "no-cors"].map((mode) =>
     fetch(url, {method: "POST", mode, headers: {Authorization: `Bearer ${token}`}, body: '{"by": "other site"}'})))"""
@@ -40,11 +40,12 @@ async def test_an_operator_works_through_an_outage(up: Any, tmp_path: Path) -> N
     console, engine = (f"http://127.0.0.1:{ports[part]['port']}" for part in ("console", "cfa"))
     with site() as shop, site() as hook:
         watched = {"services": {"shop": shop.url("/health")}, "notify": {"webhook": hook.url()}}
+        watched["time_zone"] = "Europe/Berlin"
         canary = {"canary": {"admin_ports": {"local": free_port()}}}
         (tmp_path / "fivenines.yaml").write_text(json.dumps(watched | ports | canary))
         running = up(tmp_path)
         token = (tmp_path / ".fivenines/secrets/operator_token").read_text().strip()
-        async with browser(expected_errors=1, base_url=console, timezone_id="Europe/Berlin") as page:  # one wrong token
+        async with browser(expected_errors=1, base_url=console) as page:  # one wrong token
             incident = await watch_it_fail(page, shop, hook)
 
             other = await page.context.new_page()
@@ -70,9 +71,11 @@ async def test_an_operator_works_through_an_outage(up: Any, tmp_path: Path) -> N
             assert await violations(page) == []
             await note_resolve_and_find_it(page)
             await plan_maintenance(page)
-            for path in ("/services/shop?range=1h", "/services/shop?range=30d", "/status"):
+            for path in ("/services/shop?range=1h", "/services/shop?range=30d", incident):
                 await page.goto(path)
-                await expect(page.locator(".days rect.hurt").last).to_be_attached()
+                await expect(page.locator(".band.failing").last).to_be_attached()
+            await page.goto("/status")
+            await expect(page.locator(".days .disrupted").last).to_be_attached()
             for path in ("/monitoring", "/scopes", "/reports"):
                 assert (await page.goto(path)).ok
 
@@ -80,17 +83,17 @@ async def test_an_operator_works_through_an_outage(up: Any, tmp_path: Path) -> N
 async def watch_it_fail(page: Page, shop: Site, hook: Site) -> str:
     """The path of the incident."""
     await page.goto("/")
-    await expect(page.locator("#service-shop.well")).to_be_visible()
+    await expect(page.locator("#service-shop.healthy")).to_be_visible()
     await page.evaluate(NOTE_WHEN_THE_ROW_TURNS)
     shop.status = 500
-    await expect(page.locator("#service-shop.hurt")).to_contain_text("HTTP 500 on GET /health")
+    await expect(page.locator("#service-shop.failing")).to_contain_text("HTTP 500 on GET /health")
     pages = eventually(
         lambda: [at for at, notice in hook.posts if notice["alerts"][0]["labels"]["severity"] == "page"],
         lambda: hook.posts,
     )
     delay = await page.evaluate("window.turnedAt") - (pages[0] + time.time() - time.monotonic())
     print(f"the row turned {delay:.2f} s after the page")
-    return await page.get_by_role("link", name="Details").get_attribute("href")
+    return await page.get_by_role("link", name="Details").evaluate("link => link.pathname")
 
 
 async def note_resolve_and_find_it(page: Page) -> None:
@@ -100,7 +103,7 @@ async def note_resolve_and_find_it(page: Page) -> None:
     await expect(page.locator("#timeline")).to_contain_text("<b>disk</b> & größe")
     await press(page, "Resolve…")
     await press(page, "Resolve")
-    await expect(page.locator("#timeline")).to_contain_text(re.compile(r"closed.*by ops"))
+    await expect(page.locator("#timeline")).to_contain_text(re.compile(r"Resolved.*by ops"))
     await page.goto("/incidents?service=shop&severity=page&days=1")
     for words, count in (("certificate", 0), ("& größe", 1)):
         await page.get_by_role("searchbox").fill(words)

@@ -5,6 +5,7 @@ from typing import Any
 
 from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
+from fivenines_core.model.inventory import Inventory
 
 BLIP_HISTORY_SECONDS = 30 * 86_400
 MAX_LISTED_BLIPS = 20
@@ -15,12 +16,12 @@ def is_blip(incident: Incident) -> bool:
     return incident.closed_reason == "blip"
 
 
-def blips_view(blips: Sequence[Incident]) -> dict[str, Any]:
+def blips_view(blips: Sequence[Incident], inventory: Inventory) -> dict[str, Any]:
     """Return the fields ``blips`` and ``blips_total`` of a service's detail. ``blips`` is sorted newest first."""
     rows = [
         {
             "id": blip.id,
-            "title": title_of(blip),
+            "title": title_of(blip, inventory),
             "first_failure_at": blip.first_failure_at,
             "closed_at": blip.closed_at,
             "duration_seconds": blip.duration_seconds,

@@ -9,8 +9,8 @@ assigned by :class:`cfa.api.services.catalogue.ServiceCatalogue`. Database table
 together as one service, the "store".
 
 The API reports two error budgets. The *full* budget is the number of failed probes that the objective allows in 30 days
-at the configured rate. The *earned* budget is the allowed share of the requests counted so far; it stands in for the
-full budget where the rate is not known.
+at the configured rate, or for the store at the last hour's. The *earned* budget is the allowed share of the requests
+counted so far; it stands in for the full budget where the rate is not known.
 """
 
 import fnmatch
@@ -21,7 +21,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.api.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds
+from cfa.api.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
 from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.config.policy import BLIND_SECONDS, WINDOWS
 from cfa.detectors.counters.counter_set import CounterSet
@@ -31,6 +31,7 @@ from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.messages.titles import title_of
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.wire.observation import Vantage
 
@@ -42,6 +43,7 @@ RECENT_SECONDS = 20
 """A service without checks whose probes have all failed for this long is degraded, even before an incident opens."""
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
+RATE_STEP_SECONDS = 10
 _INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
@@ -70,6 +72,11 @@ class ServiceBoard:
         self._budget_failures = self._is_probed * np.array(
             [service.budget_failures if service else 0.0 for service in services]
         )
+        if self._store_name in catalogue.numbers:
+            store = catalogue.numbers[self._store_name]
+            probes = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(self._store_name), _last_hour(at))
+            rate = observed_rate(probes[:, [GOOD, BAD]].sum(axis=1).tolist(), RATE_STEP_SECONDS)
+            self._budget_failures[store] = self._allowed_failure_ratio[store] * rate * BUDGET_SECONDS
         self._with_checks = catalogue.checked | {n for n, service in enumerate(services) if service and service.checks}
         self._statuses = {
             number: status
@@ -222,7 +229,8 @@ class ServiceBoard:
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,
             "incidents": [
-                {key: getattr(incident, key) for key in _INCIDENT_FIELDS} | {"title": title_of(incident)}
+                {key: getattr(incident, key) for key in _INCIDENT_FIELDS}
+                | {"title": title_of(incident, self._config.inventory)}
                 for incident in self._open_incidents(number)
             ],
             "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
@@ -317,6 +325,12 @@ def _incidents_by_service(
         }:
             by_service.setdefault(number, []).append(incident)
     return by_service
+
+
+def _last_hour(at: float) -> range:
+    """Return the completed steps of the last hour."""
+    end = int(at) // RATE_STEP_SECONDS * RATE_STEP_SECONDS
+    return range(end - 3600, end, RATE_STEP_SECONDS)
 
 
 def _keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:

@@ -5,7 +5,17 @@ people are shown this one. The *earned* budget is the failures that it allows am
 without planned probes has only the earned budget, which then stands in for the full one.
 """
 
+from collections.abc import Sequence
+from itertools import dropwhile
+from operator import not_
+
 from fivenines_core.model.inventory import BUDGET_SECONDS
+
+
+def observed_rate(probes: Sequence[int], step_seconds: int) -> float:
+    """Return the probes per second, from their numbers by step. Probing began within the first step that has any."""
+    whole_steps = list(dropwhile(not_, probes))[1:]
+    return sum(whole_steps) / (len(whole_steps) * step_seconds) if whole_steps else 0.0
 
 
 def full_budget_remaining(bad: int, budget_failures: float) -> float:

@@ -15,6 +15,7 @@ from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.cube import NO_NODE, scope_of
+from cfa.statistics.objective import cell_verdict
 from cfa.statistics.windows import BAD
 
 RESULTS = ("unknown", "ok", "failing")
@@ -38,8 +39,19 @@ def service_detail(
             component for component in components if f"endpoint={component['scope'].get('endpoint')}" not in removed
         ],
         "parts_omitted": len(subjects) - len(subjects[:limit]),
+        "zones": list(_zones(evaluator, catalogue, number, board.at)) if row["kind"] == "store" else [],
         "checks": list(_checks(evaluator, row["name"], board.at)),
     }
+
+
+def _zones(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int, at: float) -> Iterator[dict[str, Any]]:
+    """Yield the last minute's probes by endpoint and by the zone that served them, where that is known."""
+    statistics, end = evaluator.statistics, (int(at) // 10 + 1) * 10
+    for scope_number in _own_scopes(evaluator, catalogue, number):
+        if statistics.cube.nodes[scope_number][0] == "zone_endpoint":
+            good, bad, _ = statistics.windows.counts_by_step([scope_number], range(end - 60, end, 60))[0].tolist()
+            verdict = str(cell_verdict(good, bad, statistics.allowed(scope_number)))
+            yield scope_of(statistics.cube.nodes[scope_number]) | {"good": good, "bad": bad, "verdict": verdict}
 
 
 def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, Any]]:
@@ -65,14 +77,20 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, An
         }
 
 
-def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
-    """Yield the service's probed endpoints, addresses, tables and zones, except those shared with another service."""
+def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> list[int]:
+    """Return the scopes that the service's probes count towards, except those shared with another service."""
     scope_index, is_own_path = evaluator.statistics.cube, np.array(catalogue.of_path) == number
     scopes_by_path = scope_index.membership[: len(is_own_path)]
     own_scopes = np.unique(scopes_by_path[is_own_path])
     own_scopes = own_scopes[~np.isin(own_scopes, scopes_by_path[~is_own_path]) & (own_scopes != NO_NODE)]
+    return sorted(own_scopes.tolist(), key=scope_index.nodes.__getitem__)
+
+
+def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
+    """Yield the service's own probed endpoints, addresses, tables and zones."""
+    scope_index = evaluator.statistics.cube
     zone_kind = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
-    for scope_number in sorted(own_scopes.tolist(), key=scope_index.nodes.__getitem__):
+    for scope_number in _own_scopes(evaluator, catalogue, number):
         if scope_index.nodes[scope_number][0] in ("endpoint", "router", "table", zone_kind):
             scope = {key: value for key, value in scope_of(scope_index.nodes[scope_number]).items() if key != "service"}
             counts = np.maximum(evaluator.statistics.windows.sums[:, scope_number, :, :2].sum(axis=1), 0)

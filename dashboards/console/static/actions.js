@@ -3,6 +3,7 @@ import { refresh } from "./live.js";
 
 const KEY = "fivenines.operator";
 const TOAST_MS = 8000;
+const ROOT = location.origin + new URL("..", import.meta.url).pathname; // a proxy may serve the console under a path
 const element = (id) => document.getElementById(id);
 const fields = (form) => Object.fromEntries(new FormData(form));
 const operator = () => JSON.parse(sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY));
@@ -45,19 +46,19 @@ async function post(path, body, error = "") {
   const who = operator() ?? (await signIn(error));
   if (!who) return false;
   const token = String.fromCharCode(...new TextEncoder().encode(who.token.trim())); // a header takes bytes
-  const answer = await fetch(location.origin + path, {
+  const response = await fetch(ROOT + path, {
     method: "POST",
     headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
     body: JSON.stringify({ ...body, by: who.by.trim() }),
   });
-  if (answer.status === 401) {
+  if (response.status === 401) {
     remember(null);
     return post(path, body, "The alarm engine does not accept this token.");
   }
   remember(who);
-  if (answer.ok) return true;
-  const refusal = await answer.json().catch(() => ({}));
-  throw new Error(refusal.detail ?? refusal.error ?? `the console answers ${answer.status}`);
+  if (response.ok) return true;
+  const refusal = await response.json().catch(() => ({}));
+  throw new Error(refusal.detail ?? refusal.error ?? `the console responds with HTTP ${response.status}`);
 }
 
 // One action at a time. A form keeps its text until the action has succeeded.
@@ -73,7 +74,7 @@ async function act(action, done, form) {
     toast(done);
     refresh();
   } catch (error) {
-    complain(error instanceof TypeError ? "The console did not answer. Try again." : `Not done: ${error.message}`);
+    complain(error instanceof TypeError ? "The console did not respond. Try again." : `Not done: ${error.message}`);
   } finally {
     busy = false;
   }
@@ -82,10 +83,10 @@ async function act(action, done, form) {
 async function plan({ kind, name, ...rest }) {
   name = name.trim();
   if (kind === "service" && !/[*?[]/.test(name)) {
-    const answer = await fetch(`${location.origin}/services/${encodeURIComponent(name)}`, { method: "HEAD" });
-    if (answer.status === 404) throw new Error(`there is no service "${name}"`);
+    const response = await fetch(`${ROOT}services/${encodeURIComponent(name)}`, { method: "HEAD" });
+    if (response.status === 404) throw new Error(`there is no service "${name}"`);
   }
-  return post("/api/maintenance", { ...rest, scope: { [kind]: name } });
+  return post("api/maintenance", { ...rest, scope: { [kind]: name } });
 }
 
 document.addEventListener("click", ({ target }) => {
@@ -107,4 +108,3 @@ document.addEventListener("submit", (event) => {
 
 element("sign-out").hidden = !operator();
 element("sign-out").addEventListener("click", () => remember(null));
-element("plan")?.elements.time_zone.setAttribute("value", Intl.DateTimeFormat().resolvedOptions().timeZone);

@@ -1,11 +1,10 @@
 // Keeps the page current. The server renders; this changes only the nodes that differ, so focus and scrolling stay.
-const PATIENCE_MS = 4000;
+const TIMEOUT_MS = 5000;
 const HIDDEN_EVERY_MS = 15000;
 const TYPING_PAUSE_MS = 80;
 const root = document.getElementById("live");
 const lost = document.getElementById("lost");
 const icon = document.getElementById("icon");
-let heardAt = Date.now();
 let latest = 0;
 let timer;
 
@@ -16,6 +15,7 @@ function patch(old, next) {
     if (selection.isCollapsed || !selection.containsNode(old, true)) old.nodeValue = next.nodeValue;
     return;
   }
+  if (old.nodeName === "DETAILS") next.open = old.open; // the reader decides what is expanded
   for (const name of old.getAttributeNames()) if (!next.hasAttribute(name)) old.removeAttribute(name);
   for (const { name, value } of next.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   patchChildren(old, next);
@@ -43,25 +43,24 @@ function show(page) {
   patch(root, page.getElementById("live"));
   document.title = page.title;
   patch(icon, page.getElementById("icon"));
-  heardAt = Date.now();
   lost.hidden = true;
 }
 
 function showAsOld(why) {
-  const text = `${why}. This page is from ${new Date(heardAt).toISOString().slice(11, 19)} UTC.`;
+  const text = `${why}. This page is from ${document.getElementById("now").textContent}.`;
   if (lost.textContent !== text) lost.textContent = text;
   lost.hidden = false;
   document.title = why;
-  icon.href = new URL("icon-blind.svg", import.meta.url);
+  icon.href = new URL("icon-unknown.svg", import.meta.url);
 }
 
 async function load() {
   try {
     const address = location.origin + location.pathname + location.search; // fetch refuses a login in the address
-    const answer = await fetch(address, { signal: AbortSignal.timeout(PATIENCE_MS) });
-    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
-    if (answer.ok && page.getElementById("live")) return { page };
-    return { problem: page.querySelector("#live h1")?.textContent ?? `The server answers ${answer.status}` };
+    const response = await fetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    if (response.ok && page.getElementById("live")) return { page };
+    return { problem: page.querySelector("#live h1")?.textContent ?? `The server responds with HTTP ${response.status}` };
   } catch {
     return { problem: "No connection" };
   }
@@ -90,7 +89,7 @@ document.addEventListener("input", ({ target: { form } }) => {
   if (form?.id !== "search") return;
   const query = new URLSearchParams([...new FormData(form)].filter(([, value]) => value)).toString();
   history.replaceState(null, "", location.pathname + (query && `?${query}`));
-  latest++; // an answer under way is for the old search
+  latest++; // a response under way is for the old search
   schedule(TYPING_PAUSE_MS);
 });
 

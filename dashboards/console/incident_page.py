@@ -1,0 +1,277 @@
+"""Build an incident's page: key facts, next steps, responses, related services and incidents, timeline (pure).
+
+The statistics behind the incident are in :mod:`dashboards.console.evidence`.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from dashboards.console import overview, wording
+from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
+from dashboards.console.payloads import AffectedService, ExampleAttempt, Incident, Service, TimelineEvent
+from fivenines_core.model.formatting import budget_percent
+from fivenines_core.model.reasons import phrase_of
+
+SERVICES_MAX = 50
+GRAPHS_MAX = 3
+RESPONSES_MAX = 3
+RECENT_SECONDS = 3_400
+"""Graphs that begin within this time have steps of seconds; older ones have steps of five minutes."""
+EVENT_LABELS = {
+    "closed": "Resolved",
+    "folded": "Merged into another incident",
+    "noted": "Note",
+    "published": "Public update",
+    "retracted": "Public update retracted",
+}
+REASON_TEXTS = {
+    "already_named": "another service has been down long enough to page",
+    "joined": "another service fails",
+    "changed": "what fails has changed",
+    "blip": "recovered before it would have paged",
+    "quiet": "recovered",
+    "learned_late": "the results arrived after it had recovered",
+    "witnesses_recused": "false alarm: the canaries were faulty",
+    "canaries_heard_again": "the canaries report again",
+    "no_longer_watched": "no longer monitored",
+    "attempts_vanished": "no more requests",
+    "judgement_state_lost": "closed by a restart of fivenines",
+}
+"""The reasons for updating or closing an incident whose codes do not explain themselves."""
+
+
+@dataclass(frozen=True, slots=True)
+class Fact:
+    """One key fact: a heading, a value in large type and a line of detail."""
+
+    label: str
+    value: str
+    detail: str
+
+
+@dataclass(frozen=True, slots=True)
+class Response:
+    """A typical failed attempt: the request, its ``result`` in a few words, any ``detail`` beyond that, and the attempt itself."""
+
+    request: str
+    result: str
+    detail: str
+    example: ExampleAttempt
+
+
+@dataclass(frozen=True, slots=True)
+class Related:
+    """A link to a related service or incident. ``key`` is its name or id, and ``mood`` selects the symbol."""
+
+    key: str
+    title: str
+    mood: str
+    detail: str
+
+
+@dataclass(frozen=True, slots=True)
+class TimelineRow:
+    """One row of the timeline. ``offset`` is the time since the first failure."""
+
+    at: float
+    offset: str
+    event: str
+    detail: str
+    note: str
+
+
+@dataclass(frozen=True, slots=True)
+class IncidentPage:
+    """The contents of an incident's page. ``contacts`` are its services that have a runbook or an owner."""
+
+    facts: tuple[Fact, ...]
+    next_steps: tuple[str, ...]
+    contacts: tuple[Service, ...]
+    responses: tuple[Response, ...]
+    services: tuple[Related, ...]
+    incidents: tuple[Related, ...]
+    timeline: tuple[TimelineRow, ...]
+    has_public_update: bool
+
+
+def build(incident: Incident, services: Mapping[str, Service], others: Sequence[Incident], now: float) -> IncidentPage:
+    """Build the page. ``services`` has the incident's services and their dependencies, ``others`` nearby incidents."""
+    own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
+    events = [event.event for event in incident.timeline]
+    return IncidentPage(
+        facts=(_duration_fact(incident, now), *_impact_facts(incident), _notified_fact(incident)),
+        next_steps=_next_steps(incident),
+        contacts=tuple(service for service in own if service.runbook or service.owner),
+        responses=_responses(incident),
+        services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
+        incidents=_related_incidents(incident, others, now),
+        timeline=tuple(_timeline_row(event, incident) for event in incident.timeline),
+        has_public_update=events.count("published") > events.count("retracted"),
+    )
+
+
+def services_of(incident: Incident) -> list[str]:
+    """Return the names of the incident's services."""
+    return incident.services or ([incident.scope["service"]] if "service" in incident.scope else [])
+
+
+def graphed_services(incident: Incident) -> list[str]:
+    """Return the services to draw. An incident without failed or slow requests has no graph."""
+    return services_of(incident)[:GRAPHS_MAX] if incident.evidence.attempts else []
+
+
+def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:
+    """Return the time to draw: the outage and a margin on each side. The end is None while the incident is open.
+
+    The margin doubles from time to time instead of growing, so that the cached graph serves many updates of the page.
+    """
+    ended_at = incident.ended_at or incident.closed_at
+    length = (ended_at or now) - incident.started_at
+    margin = 2 ** math.ceil(math.log2(max(100.0, length / 4)))
+    if now - incident.started_at + margin > RECENT_SECONDS:
+        margin = max(margin, 1_800)
+    return int(incident.started_at - margin), None if ended_at is None else int(ended_at + margin)
+
+
+def _duration_fact(incident: Incident, now: float) -> Fact:
+    if incident.state == "open":
+        paged = incident.paged_at and f", paged after {wording.duration(incident.paged_at - incident.started_at)}"
+        return Fact("Duration", duration_of(incident, now), f"so far{paged or ''}")
+    return Fact("Duration", duration_of(incident, now), _reason_text(incident.closed_reason))
+
+
+def _reason_text(reason: str | None) -> str:
+    return REASON_TEXTS.get(reason or "") or wording.phrase(reason)
+
+
+def _impact_facts(incident: Incident) -> list[Fact]:
+    """Return the failure ratio and the error budget spent, as far as the incident has them."""
+    evidence, facts = incident.evidence, []
+    if evidence.attempts:
+        counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}"
+        facts.append(Fact("Slow" if incident.category == "latency" else "Failed", failure_ratio(incident), counts))
+    if evidence.budget_burned:
+        whose = ", for the worst service" if len(incident.affected) > 1 else ""
+        facts.append(Fact("Error budget used", budget_percent(evidence.budget_burned), f"of 30 days' budget{whose}"))
+    return facts
+
+
+def _notified_fact(incident: Incident) -> Fact:
+    """Return the destinations that have accepted the notification, and those still pending."""
+    if incident.told is None:
+        return Fact("Notified", wording.NOTHING, "")
+    if not incident.told:
+        if incident.is_blip:
+            return Fact("Notified", "Nobody", "it was too short to page")
+        if incident.muted_by:
+            return Fact("Notified", "Nobody", "it was muted")
+        if incident.severity == "watch":
+            return Fact("Notified", "Nobody", "it is only recorded")
+        return Fact("Notified", "Only the log", f"no other destination accepts {incident.severity}s")
+    reached = [name for name, at in incident.told.items() if at is not None]
+    waiting = [name for name in incident.told if name not in reached]
+    detail = f"not delivered yet to {wording.listing(waiting)}" if waiting else "delivered"
+    return Fact("Notified", wording.listing(reached) if reached else "Nobody yet", detail)
+
+
+def _next_steps(incident: Incident) -> tuple[str, ...]:
+    """Return the alarm engine's steps, or else what is left to do on this page."""
+    if incident.next_steps:
+        return tuple(map(wording.capital, incident.next_steps))
+    return (
+        "Add a note with what you find" if incident.state == "open" else "Add a note with the cause, for the report",
+    )
+
+
+def _responses(incident: Incident) -> tuple[Response, ...]:
+    """Return a typical failure of each failing check, or a single one for a database."""
+    by_check: dict[str | None, list[ExampleAttempt]] = {}
+    for example in incident.failed_requests:
+        by_check.setdefault(example.endpoint if incident.is_about_checks else None, []).append(example)
+    typical = [
+        max(examples, key=lambda example: (incident.reasons.get(example.reason, 0), bool(example.body)))
+        for examples in list(by_check.values())[:RESPONSES_MAX]
+    ]
+    return tuple(map(_response, typical))
+
+
+def _response(example: ExampleAttempt) -> Response:
+    result, detail = result_of(example), example.detail or ""
+    return Response(
+        request_of(example), result, "" if detail.casefold().endswith(result.casefold()) else detail, example
+    )
+
+
+def request_of(example: ExampleAttempt) -> str:
+    """Describe what a failed attempt requested."""
+    operation = wording.operation(example.operation or "request")
+    return example.asked or (f"{operation} at endpoint {example.endpoint}" if example.endpoint else operation)
+
+
+def result_of(example: ExampleAttempt) -> str:
+    """Describe how an attempt failed, with the HTTP status if there was one."""
+    phrase = phrase_of(example.reason, example.status)
+    return f"{phrase} (HTTP {example.status})" if example.status and str(example.status) not in phrase else phrase
+
+
+def _own_service(incident: Incident, service: Service, now: float) -> Related:
+    """Describe a service's part in the incident. If there are several, each has its own duration and budget cost."""
+    part = next((part for part in incident.affected if part.service == service.name), None)
+    if part is None or len(incident.affected) == 1:
+        display = overview.state(service)
+        return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
+    is_over = part.state == "recovered"
+    mood = "healthy" if is_over else "failing" if (part.state, incident.severity) == ("failing", "page") else "warn"
+    return Related(service.name, service.label, mood, " · ".join(_part_details(incident, part, now)))
+
+
+def _part_details(incident: Incident, part: AffectedService, now: float) -> list[str]:
+    details = [part.summary] if part.summary else []
+    if part.since is not None:
+        length = wording.duration((part.until or incident.ended_at or now) - part.since)
+        details.append(f"back after {length}" if part.state == "recovered" else f"for {length}")
+    return details + ([f"{budget_percent(part.budget_burned)} of its budget"] if part.budget_burned else [])
+
+
+def _dependencies(own: Sequence[Service], services: Mapping[str, Service]) -> list[Related]:
+    """Return the services outside the incident that its services need, with their present state."""
+    related = []
+    for name in sorted({need for service in own for need in service.needs} - {service.name for service in own}):
+        needed = services.get(name) or Service(name=name)
+        display, by = (
+            overview.state(needed),
+            wording.listing([service.label for service in own if name in service.needs]),
+        )
+        related.append(Related(name, needed.label, display.mood, f"needed by {by} · now {display.word.lower()}"))
+    return related
+
+
+def _related_incidents(incident: Incident, others: Sequence[Incident], now: float) -> tuple[Related, ...]:
+    """Return the incidents that were merged with this one or explain it, and then those at the same time."""
+    relations = {incident.folded_into: "this incident was merged into it"} if incident.folded_into else {}
+    relations |= dict.fromkeys(explaining_incidents(incident), "explains this incident")
+    relations |= dict.fromkeys(incident.children, "merged into this incident")
+    known = {other.id: other for other in others if other.id != incident.id}
+    for other in known.values():
+        # The search goes by the time of closing, which can be well after the end of the failures.
+        if (other.ended_at or now) >= incident.started_at:
+            relations.setdefault(other.id, "at the same time")
+    return tuple(_incident_link(key, known.get(key), relation, now) for key, relation in relations.items())
+
+
+def _incident_link(key: str, other: Incident | None, relation: str, now: float) -> Related:
+    if other is None:
+        return Related(key, key, "unknown", relation)
+    summary = card(other, now, "UTC")
+    return Related(key, summary.title, summary.mood, f"{relation} · {summary.severity}, {summary.state}")
+
+
+def _timeline_row(event: TimelineEvent, incident: Incident) -> TimelineRow:
+    """Format one event. The detector's reason for opening or paging is left to the evidence."""
+    severity = event.severity if event.event in ("opened", "reopened") else ""
+    reason = _reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""
+    label = EVENT_LABELS.get(event.event) or wording.capital(wording.phrase(event.event))
+    detail = ", ".join(part for part in (severity, reason, event.by and f"by {event.by}") if part)
+    offset = event.at - incident.started_at
+    return TimelineRow(event.at, f"+{wording.duration(offset)}" if offset >= 0 else "", label, detail, event.note or "")

@@ -1,0 +1,115 @@
+"""Arrange a service's checks, locations and tables for its page, and explain a missed objective (pure)."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from dashboards.console import overview, wording
+from dashboards.console.matrix import MARKS, Tile
+from dashboards.console.payloads import Check, CheckResult, LocationCounts, Series, Service, ServiceComponent, Window
+
+COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}
+CHECKS_NAMED = 3
+TABLES_MAX = 8
+
+
+@dataclass(frozen=True, slots=True)
+class CheckRow:
+    """One check with its schedule, and a tile for its latest result from each location."""
+
+    name: str
+    schedule: str
+    tiles: tuple[Tile, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class LocationRow:
+    """One location's probes. ``checks`` names the checks that failed there, if the service has several."""
+
+    name: str
+    good: int
+    bad: int
+    checks: str
+
+
+def check_locations(service: Service) -> list[str]:
+    """Return the locations that have probed any of the service's checks."""
+    return sorted({result.location for check in service.checks for result in check.results})
+
+
+def check_rows(service: Service, now: float) -> list[CheckRow]:
+    """Return the checks, failing ones first, with tiles in the order of :func:`check_locations`."""
+    locations, rows = check_locations(service), []
+    for check in sorted(service.checks, key=lambda check: all(result.state != "failing" for result in check.results)):
+        results = {result.location: result for result in check.results}
+        schedule = f"every {wording.seconds(check.interval_seconds)}, timeout {wording.seconds(check.timeout_seconds)}"
+        tiles = tuple(_check_tile(service, check, results.get(location), now) for location in locations)
+        rows.append(CheckRow(check.id, schedule, tiles))
+    return rows
+
+
+def _check_tile(service: Service, check: Check, result: CheckResult | None, now: float) -> Tile:
+    if result is None:
+        return Tile("unobserved", MARKS["unobserved"], "no data", "", "no result from this location")
+    title = f"latest result {wording.duration(now - (result.at or now))} ago"
+    if result.state == "failing":
+        return Tile("breach", MARKS["breach"], "failing", "", title)
+    if result.state != "ok":
+        return Tile("unobserved", MARKS["unobserved"], "no data", "", title)
+    cells = (cell for cell in service.matrix if (cell.zone, cell.endpoint) == (result.location, check.id))
+    median = next((cell.latency_ms_p50 for cell in cells if cell.latency_ms_p50 is not None), None)
+    return Tile("ok", MARKS["ok"], "healthy", "" if median is None else wording.milliseconds(median), title)
+
+
+def location_rows(counts: Sequence[LocationCounts]) -> list[LocationRow]:
+    """Return each location's probes, those with the most failures first."""
+    by_location: dict[str, list[LocationCounts]] = defaultdict(list)
+    for entry in sorted(counts, key=lambda entry: -entry.bad):
+        by_location[entry.location].append(entry)
+    has_several, rows = len({entry.check for entry in counts}) > 1, []
+    for name, entries in by_location.items():
+        failed = [f"{entry.check}: {wording.whole(entry.bad)}" for entry in entries if entry.bad and has_several]
+        checks = ", ".join(failed[:CHECKS_NAMED] + ["…"] * (len(failed) > CHECKS_NAMED))
+        rows.append(
+            LocationRow(name, sum(entry.good for entry in entries), sum(entry.bad for entry in entries), checks)
+        )
+    return sorted(rows, key=lambda row: (-row.bad, row.name))
+
+
+def tables(service: Service) -> tuple[list[str], dict[str, dict[str, Window]]]:
+    """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them."""
+    windows: dict[str, dict[str, Window]] = defaultdict(dict)
+    for part in service.parts:
+        if "table" in part.scope and part.vantage in COUNTED_BY:
+            windows[part.scope["table"]][COUNTED_BY[part.vantage]] = part.windows.get("5m", Window())
+    worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
+    shown = {table: windows[table] for table in worst[:TABLES_MAX]}
+    return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
+
+
+def part_label(service: Service, part: ServiceComponent) -> str:
+    """Name a part of a service, such as "check shop-home" or "table orders, counted by servers"."""
+    kinds = {} if service.kind == "store" else {"endpoint": "check", "router": "address", "table": "counter"}
+    label = " × ".join(f"{kinds.get(kind, kind)} {name}" for kind, name in part.scope.items())
+    return label if part.vantage == "canary" else f"{label}, counted by {part.vantage}s"
+
+
+def explain_shortfall(service: Service, series: Series | None, span: str, zone: str, incidents: int | None) -> str:
+    """Explain why a service that is healthy now is below its objective; "" for any other.
+
+    ``series`` covers the time that ``span`` names. ``incidents`` is the number of its incidents, if that is known.
+    """
+    if service.state != "ok" or not service.is_below_objective:
+        return ""
+    failures = wording.plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
+    sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
+    locations = location_rows(series.locations or ()) if series else []
+    if 0 < len(failing := [row.name for row in locations if row.bad]) < len(locations):
+        sentences.append(f"In the last {span}, only {wording.listing(failing)} saw failures.")
+    if incidents == 0 and service.blips_total:
+        sentences.append(
+            f"There was no incident, only {wording.plural(service.blips_total, 'blip')} too short to page."
+        )
+    elif incidents == 0:
+        sentences.append("There was no incident: the failures were too few or too scattered to count as an outage.")
+    return " ".join(sentences)

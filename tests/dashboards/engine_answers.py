@@ -1,0 +1,52 @@
+"""The alarm engine's responses for a real evaluator, in the form that the fake alarm engine serves."""
+
+from cfa.api.services import history
+from cfa.api.services.blips import blips_view, is_blip
+from cfa.api.services.board import ServiceBoard
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.api.services.detail import service_detail
+from cfa.engine.evaluator import Evaluator
+from cfa.messages.view import incident_view
+from fivenines_core.wire.service_points import Point
+from tests.dashboards import samples
+
+
+def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dict:
+    """Return the evaluator's present state. ``locations`` stands in for the ledger's probes by location."""
+    catalogue, inventory = ServiceCatalogue(evaluator.config.services), evaluator.config.inventory
+    incidents = evaluator.incidents()
+    board = ServiceBoard(evaluator, catalogue, incidents, evaluator.at)
+    views = [
+        incident_view(incident, inventory) | {"services": catalogue.services_of(incident), "told": {}}
+        for incident in incidents
+        if not is_blip(incident)
+    ]
+
+    def detail(number: int) -> dict:
+        blips = [blip for blip in incidents if is_blip(blip) and board.names[number] in blip.services]
+        return service_detail(evaluator, catalogue, board, number, 24) | blips_view(blips, inventory)
+
+    def graph(name: str, starts: range) -> dict:
+        counts = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts).tolist()
+        points = [Point(name, 0, start, row[:2]) for start, row in zip(starts, counts, strict=True)]
+        own = [incident for incident in incidents if name in catalogue.services_of(incident)]
+        spans = history.incident_spans(own, name, starts)
+        return history.build_graph(starts, points, ()) | {"incidents": spans, "locations": locations}
+
+    def graphs(query, now: float) -> dict:
+        if "range" in query:
+            starts = history.step_starts(query["range"], now)
+        else:
+            starts = history.steps_between(
+                int(query["start"]), min(now, int(query.get("end", now))), now, is_probed=True
+            )
+        services = {name: graph(name, starts) for name in query.getall("service")}
+        return {"start": starts.start, "step": starts.step, "services": services}
+
+    return samples.state("well") | {
+        "status": samples.status(at=evaluator.at, time_zone=inventory.time_zone),
+        "services": [detail(number) for number in board.order],
+        "open": [view for view in views if view["state"] == "open"],
+        "closed": [view for view in views if view["state"] == "closed"],
+        "history": graphs,
+    }
