@@ -49,7 +49,7 @@ def text_of(body: dict[str, Any], incidents: list[dict[str, Any]], width: int = 
 def test_a_well_region_says_so_and_an_unasked_half_is_not_green() -> None:
     """The banner says so in the console's words; the pooled half that nobody asked shows a dash."""
     shown = text_of(status(), [])
-    assert "✓ All well\nNo failures in the last minute" in shown
+    assert "✓ All healthy\nNo failures in the last minute" in shown
     assert "●4  ·–" in shown
     assert "97.0 %" in shown
 
@@ -81,7 +81,7 @@ def test_a_starting_stack_and_a_paging_one_say_so() -> None:
     incident = {"id": "i-1", "severity": "page", "summary": "az1 fails reads and writes", "opened_at": 0.0, "scope": {"zone": "az1"}, "operations": ["read"],
                 "side": "both", "state": "open"}  # fmt: skip
     shown = text_of(status(), [incident])
-    assert "✕ 1 incident\nZone az1" in shown
+    assert "✕ 1 incident\naz1 fails reads and writes" in shown
     assert "az1 fails reads and writes" in shown
 
 
@@ -90,7 +90,7 @@ def test_an_incident_that_is_just_over_is_named_and_not_listed_as_open() -> None
     cell = status()["matrix"][0] | {"bad": 3, "verdict": "breach"}
     over = {"id": "i-1", "severity": "page", "summary": "az1 fails", "opened_at": 0.0, "scope": {"zone": "az1"}, "state": "closed", "closed_at": 80.0}  # fmt: skip
     shown = text_of(status(at=90.0, matrix=[cell]), [over])
-    assert "✓ An incident is just over\nZone az1 has recovered" in shown
+    assert "✓ An incident was just resolved\naz1 fails;" in shown
     assert "i-1" not in shown
 
 

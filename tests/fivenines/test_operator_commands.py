@@ -211,8 +211,8 @@ def test_nobody_there_is_told_with_the_remedy(config: Path) -> None:
 @pytest.mark.parametrize(
     ("told", "said"),
     [
-        ({}, "nobody: no destination takes tickets"),
-        ({"oncall": 1.0, "chat": None}, "oncall, chat (has not taken it yet)"),
+        ({}, "nobody notified: no destination accepts tickets"),
+        ({"oncall": 1.0, "chat": None}, "oncall, chat (pending)"),
     ],
 )
 def test_a_ticket_says_where_it_went(told: dict[str, float | None], said: str) -> None:
