@@ -54,7 +54,7 @@ def test_the_most_burned_tables(judgement: str) -> None:
     assert "orders" in result.output
     assert "unobserved" in result.output
     assert "breach" in result.output
-    assert "5\u202fh" in result.output, "asked seldom: an outage lasts long before it is seen"
+    assert "5 h" in result.output, "asked seldom: an outage lasts long before it is seen"
     assert "99.9999 %" in result.output, "one failure of three million is no 100 %"
     as_json = CliRunner().invoke(app, ["tables", "--cfa", judgement, "--json"])
     assert json.loads(as_json.output) == TOLD
