@@ -22,6 +22,7 @@ from benchmarks import (
     store_requests,
     table_engine,
     time_to_page,
+    trends,
     watching,
     wire_decode,
 )
@@ -47,6 +48,7 @@ BENCHMARKS: dict[str, Callable[[], Result]] = {
     "noise": noise.run,
     "operating-curve": operating_curve.run,
     "time-to-page": time_to_page.run,
+    "trends": trends.run,
     "watching": watching.run,
 }
 

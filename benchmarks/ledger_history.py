@@ -20,7 +20,7 @@ from collector.history.index import HistoryIndex
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.ledger.availability import combine_partial_counts
-from fivenines.commands.history_report import HistorySource
+from fivenines.clients.records import HistorySource
 
 SERIES, DAYS, EARLIER_DAYS, EARLIER_SHARE = 100_000, 7, 23, 0.1
 END = START + DAYS * DAY_SECONDS

@@ -30,6 +30,7 @@ from fivenines.commands import (
     silence,
     status,
     tables,
+    trends,
     up,
     watch,
 )
@@ -71,6 +72,7 @@ app.command("mitigation")(mitigation.mitigation)
 app.command("gate")(gate.gate)
 app.command("tables")(tables.tables)
 app.command("report")(report.report)
+app.command("trends")(trends.trends)
 app.command("backtest")(backtest.backtest)
 config.app.command("reload")(reload.reload)
 app.add_typer(config.app, name="config")

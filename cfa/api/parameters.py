@@ -33,6 +33,14 @@ def parse_page(request: web.Request) -> slice:
     return slice(offset, offset + _parse_count(request, "limit", 50, MAX_LIMIT))
 
 
+def parse_timestamp(request: web.Request, name: str, default: float) -> float:
+    """Return the parameter's value as epoch seconds, or ``default`` if it is absent."""
+    try:
+        return float(request.query.get(name, default))
+    except ValueError as error:
+        raise web.HTTPBadRequest(text=f"{name} is a number of seconds since 1970") from error
+
+
 def _parse_count(request: web.Request, name: str, default: int, maximum: int) -> int:
     text = request.query.get(name) or str(default)
     if not (text.isdecimal() and len(text) < 20 and int(text) <= maximum):

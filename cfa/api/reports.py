@@ -2,17 +2,23 @@
 
 import asyncio
 from collections.abc import Callable
+from math import inf
 
 from aiohttp import web
 
+from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.delivery.time_to_page import summary
-from cfa.engine.state.database import ALL, StateStore
+from cfa.engine.state.database import StateStore
+from cfa.reports.compute import incidents_needed_from
 from cfa.reports.edition import list_editions, media_type
 from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.period import Period
 from cfa.reports.schedule import next_due_at
+from cfa.reports.stored_incidents import load_incidents
 from fivenines_core.io.responses import json_response
+
+MAX_LISTINGS = 2
 
 
 class ReportsApi:
@@ -21,10 +27,12 @@ class ReportsApi:
     def __init__(self, config: CfaConfig, store: StateStore, clock: Callable[[], float]) -> None:
         self._config, self._store, self._clock = config, store, clock
         self._computing = asyncio.Lock()
+        self._listing = asyncio.Semaphore(MAX_LISTINGS)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the report routes to ``router``."""
         router.add_get("/v1/report", self._compute_report)
+        router.add_get("/v1/report/incidents", self._list_incidents)
         router.add_get("/v1/reports", self._list_reports)
         router.add_get("/v1/reports/{period}/{file}", self._get_file)
 
@@ -37,14 +45,22 @@ class ReportsApi:
         if self._computing.locked():
             raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
         async with self._computing:
-            store = self._store
-            incidents = await store.run(store.incidents, period.start, period.end, ALL)
+            store, since = self._store, incidents_needed_from(period, self._clock())
+            incidents = await load_incidents(store, self._config.inventory, since, period.end)
             extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
             try:
                 body = await run_in_child("as_json", self._config, period, incidents, self._clock(), extra)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
         return web.Response(body=body, content_type="application/json")
+
+    async def _list_incidents(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/report/incidents?since=&until=``: all incidents of a span, in the report's form."""
+        since, until = parse_timestamp(request, "since", 0.0), parse_timestamp(request, "until", inf)
+        if self._listing.locked():
+            raise web.HTTPServiceUnavailable(text="the incidents are being read; try again in a moment")
+        async with self._listing:
+            return json_response({"incidents": await load_incidents(self._store, self._config.inventory, since, until)})
 
     async def _list_reports(self, _: web.Request) -> web.Response:
         schedule, reports = self._config.report, await asyncio.to_thread(list_editions, self._config.reports_dir)

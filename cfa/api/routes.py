@@ -20,6 +20,7 @@ from cfa.api.daily_counts import DailyCounts
 from cfa.api.gate import GateApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.operators import OperatorApi
+from cfa.api.parameters import parse_timestamp
 from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.services.metrics import service_metrics
 from cfa.api.status_page import StatusPageApi
@@ -172,7 +173,7 @@ class Api:
         state = request.query.get("state", "all")
         if state not in ("open", "closed", "all"):
             raise web.HTTPBadRequest(text="state is open, closed or all")
-        since = _parse_timestamp(request, "since", 0.0)
+        since = parse_timestamp(request, "since", 0.0)
         if not SEARCH_PARAMETERS.isdisjoint(request.query):
             return await self.services.search(request, state, since)
         stored = await self._store.run(self._store.incidents, since)
@@ -204,7 +205,7 @@ class Api:
     async def pages(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/pages?since=``."""
         return json_response(
-            {"pages": await self._store.run(self._store.pages, _parse_timestamp(request, "since", 0.0))}
+            {"pages": await self._store.run(self._store.pages, parse_timestamp(request, "since", 0.0))}
         )
 
     def _reason_not_ready(self) -> str | None:
@@ -236,10 +237,3 @@ class Api:
 
 def _error_response(status: int, reason: str) -> web.Response:
     return json_response({"error": reason}, status)
-
-
-def _parse_timestamp(request: web.Request, name: str, default: float) -> float:
-    try:
-        return float(request.query.get(name, default))
-    except ValueError as error:
-        raise web.HTTPBadRequest(text=f"{name} is a number of seconds since 1970") from error

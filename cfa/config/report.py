@@ -98,7 +98,7 @@ class Schedule(Frozen):
     @classmethod
     def _check_formats_installed(cls, formats: tuple[Format, ...]) -> tuple[Format, ...]:
         if "pdf" in formats and importlib.util.find_spec("weasyprint") is None:
-            raise ValueError("pdf needs an extra: pip install 'fivenines[pdf]'")
+            raise ValueError("pdf needs an extra: python -m pip install 'weasyprint>=66'")
         return formats
 
 

@@ -8,26 +8,25 @@ _SLA_NOTE = (
 )
 _GENERAL_NOTES: tuple[str, ...] = (
     (
-        "Customer view: good/(good + bad) of attempts by count; timeouts, refused connections, DNS and TLS failures are bad. "
-        "Only what was seen is judged: time in which nobody looked is neither good nor bad, and coverage says how much that was."
+        "Customer view: good / (good + bad) of all attempts. Timeouts, refused connections, DNS and TLS failures are bad. "
+        "Time without data is neither good nor bad; coverage says how much of it there was."
     ),
     (
-        "Request availability: the same of answered requests alone; servers know no others. Both have a 95 % Jeffreys interval, "
-        "and throttles and customers' mistakes count in neither."
+        "Request availability: the same for requests that got a response, which are all that servers can count. Both have a "
+        "95 % Jeffreys interval. Throttled requests and customers' mistakes count in neither."
     ),
     (
-        "Vantages stand side by side and are never added: the servers' figure is counted at the routers, the canaries' and "
-        "customers' at the client, one attempt each; an SDK's retry is a further request. Calls, retries and all, are figures of "
-        "their own beside the attempts: what the attempts failed and the calls did not, retries have masked."
+        "The counts of canaries, customers and servers are never added. An SDK's retry is a further attempt; whole calls, "
+        "with their retries, are counted separately. A canary's retries do not count."
     ),
     (
-        "A canary host that recused itself is not believed: its rows are left out of every figure. Canaries count as errors "
-        "every answer that a good request should not get, also a 4xx."
+        "Results from a canary host that reported itself unhealthy are left out. For a canary, every response that a "
+        "correct request should not get is a failure, including a 4xx."
     ),
     "“Not enough evidence” means that this many requests cannot tell whether the objective was met; it is not a pass.",
-    "Error budget left: 1 − failed / (requests × (1 − promise)), over the 30 days up to the end of the period.",
-    "The slowest hour has the highest mean time of good answers. Times are the upper bounds of a histogram's buckets.",
-    "On a service's page an incident lasts from its first failure to its last. In this annex it lasts until it was closed.",
+    "The error budget is the failures that the objective allows in the 30 days up to the end of the period.",
+    "The slowest hour has the highest mean time of successful responses. Times are the upper bounds of histogram buckets.",
+    "An outage lasts from its first failure until the service works again. Sums of outages leave out time without data.",
 )
 
 

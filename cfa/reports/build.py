@@ -10,14 +10,17 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from itertools import pairwise
+from typing import Self
 
 import numpy as np
 
+from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
 from cfa.reports.accounting import accounting_notes
 from cfa.reports.aggregate import IntervalAggregator, IntervalCounts, ScopeKey
+from cfa.reports.incidents import ReportedIncident
 from cfa.reports.latency import latency_lines
-from cfa.reports.model import AvailabilityFigure, CoverageLine, Provenance, Report, ReportedIncident, View
+from cfa.reports.model import AvailabilityFigure, CoverageLine, Provenance, Report, View
 from cfa.reports.over_time import daily_lines, interval_lines, worst_intervals
 from cfa.reports.period import Period
 from cfa.reports.sla import (
@@ -30,6 +33,7 @@ from cfa.reports.sla import (
     verdict,
 )
 from cfa.reports.summary import ReportBins, build_summaries, total_lines
+from cfa.reports.trends import build_trends
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
@@ -62,6 +66,19 @@ class ReportTerms:
     services: tuple[str, ...] = ()
     """Services that are listed even if the ledger has no counts for them."""
     inventory: Inventory = field(default_factory=Inventory)
+
+    @classmethod
+    def of(cls, config: CfaConfig) -> Self:
+        """Return the terms that a configuration sets."""
+        return cls(
+            region=config.region,
+            objective=config.objectives.default,
+            tables=config.objectives.tables,
+            sla=config.sla,
+            slow=config.objectives.slow,
+            services=config.report.services if config.report else (),
+            inventory=config.inventory,
+        )
 
     def objective_of(self, kind: str, scope: str) -> float:
         """Return a scope's objective. A component of a service inherits the service's unless it has its own."""
@@ -101,11 +118,12 @@ def assemble_report(
     *,
     now: float,
 ) -> Report:
-    """Assemble the report from counts that have already been aggregated."""
+    """Assemble the report from counts that have already been aggregated, and the incidents of the trends' weeks."""
     aggregator.select_worst_names(MAX_DETAILED_NAMES)
     period = bins.period
     until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
     lines = tuple(interval_lines(aggregator))
+    listed = [incident for incident in incidents or () if incident.overlaps(period.start, period.end)]
     budgets = {name: service.budget_failures for name, service in terms.inventory.services.items()}
     return Report(
         region=terms.region,
@@ -123,7 +141,7 @@ def assemble_report(
         worst=worst_intervals(lines),
         coverage=tuple(_coverage_lines(aggregator)),
         unwatched_minutes=_count_unwatched_intervals(aggregator) * INTERVAL_SECONDS // 60,
-        incidents=tuple(sorted(incidents or (), key=lambda incident: incident.began_at)),
+        incidents=tuple(sorted(listed, key=lambda incident: incident.began_at)),
         incidents_known=incidents is not None,
         provenance=_build_provenance(aggregator),
         accounting=accounting_notes(terms.sla),
@@ -135,7 +153,16 @@ def assemble_report(
         summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets)),
         totals=total_lines(bins, terms.objective_of, terms.services),
         off_spans=_find_off_spans(aggregator, terms.inventory),
+        titles={name: service.title for name, service in terms.inventory.services.items() if service.title},
+        trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, _services_of(aggregator)),
     )
+
+
+def _services_of(aggregator: IntervalAggregator) -> set[str | None]:
+    """Return the services that have a page, and None if there are tables that belong to no service."""
+    return {
+        scope if kind == "service" else None for _, kind, scope, _ in aggregator.scopes if kind in ("service", "table")
+    }
 
 
 def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tuple[tuple[int, int], ...]:

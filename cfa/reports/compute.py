@@ -1,11 +1,12 @@
-"""Read a period's request counts, one day at a time, and compute its availability report (shell).
+"""Read a period's request counts, one day at a time, and compute its availability report or trends (shell).
 
-The counts come from the ledger, the collector's database of five-minute sums. The ledger offers three kinds of sums:
+The counts come from the ledger, the collector's database of five-minute sums. The ledger offers several kinds of sums:
 ``cells`` groups requests by zone and endpoint, ``tables`` groups them by table, and ``latency`` holds histograms.
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import replace
 from itertools import pairwise
 from typing import Protocol
@@ -13,13 +14,22 @@ from typing import Protocol
 from cfa.config import CfaConfig
 from cfa.reports.aggregate import IntervalAggregator
 from cfa.reports.build import ReportTerms, assemble_report
-from cfa.reports.model import Report, ReportedIncident
+from cfa.reports.incidents import ReportedIncident
+from cfa.reports.model import Report
 from cfa.reports.period import Period
 from cfa.reports.summary import ReportBins
+from cfa.reports.trend_counts import TrendCounts
+from cfa.reports.trend_model import DEFAULT_WEEKS, Trends
+from cfa.reports.trends import build_trends
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.totals import Totals, merge_totals
 
 CHUNK_SECONDS = 86400
+READ_AHEAD = 2
+"""The days that are being read while one is summed."""
+
+Progress = Callable[[float], None]
+"""A callback that gets the fraction of the work that is done."""
 
 
 class ReportSource(Protocol):
@@ -65,8 +75,9 @@ async def compute_report(
 ) -> Report:
     """Compute the report of a period. Raise ``FeedUnavailable`` if the ledger cannot be read.
 
-    This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` is None if they are
-    unknown. ``counters`` holds the sums of tables whose counts arrive on the separate bulk counter feed.
+    This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` holds those since
+    :func:`incidents_needed_from`, or is None if they are unknown. ``counters`` holds the sums of tables whose counts
+    arrive on the separate bulk counter feed.
     """
     aggregator, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
     bins = ReportBins(period, aggregator.starts.stop)
@@ -79,22 +90,60 @@ async def compute_report(
             latency = await ledger.totals("latency", start, end)
             aggregator.add_latency(latency)
             bins.add(latency)
-    for start, end in _split_at_midnight(bins.since, period.start) if aggregator.rows else ():
-        for kind in ("cells", "tables") if bins.has_services else ("cells",):
-            bins.add(await ledger.totals(kind, start, end))
+    if aggregator.rows:
+        await _read_earlier_weeks(ledger, bins)
     if counters is not None:
         bins.period_totals.add(counters)
-    terms = ReportTerms(
-        region=config.region,
-        objective=objectives.default,
-        tables=objectives.tables,
-        sla=config.sla,
-        slow=objectives.slow,
-        services=config.report.services if config.report else (),
-        inventory=config.inventory,
-    )
-    report = assemble_report(terms, aggregator, bins, incidents, now=now)
+    report = assemble_report(ReportTerms.of(config), aggregator, bins, incidents, now=now)
     return report if counters is None or counters.version.all() else replace(report, provisional=True)
+
+
+def incidents_needed_from(period: Period, now: float) -> int:
+    """Return the time from which a period's report needs incidents, for its trends."""
+    return TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone).since
+
+
+async def _read_earlier_weeks(ledger: ReportSource, bins: ReportBins) -> None:
+    """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
+    has_services, end = bins.has_services, bins.period.start
+    async for cells in read_days(ledger, "cells", bins.since if has_services else bins.trends.since, end):
+        bins.recent.add(cells)
+        if not has_services:
+            bins.trends.add(cells)
+    if has_services:
+        async for tables in read_days(ledger, "tables", bins.trends.since, end):
+            bins.add(tables)
+
+
+async def compute_trends(
+    config: CfaConfig,
+    counts: TrendCounts,
+    ledger: ReportSource,
+    incidents: Sequence[ReportedIncident] | None,
+    progress: Progress | None = None,
+) -> Trends:
+    """Fill the empty ``counts`` from the ledger, and compute the trends. Raises what ``ledger`` raises."""
+    async for tables in read_days(ledger, "tables", counts.since, counts.until, progress):
+        counts.add(tables)
+    return build_trends(counts, incidents, config.inventory, ReportTerms.of(config).objective_of)
+
+
+async def read_days(
+    ledger: ReportSource, kind: str, start: int, end: int, progress: Progress | None = None
+) -> AsyncIterator[Totals]:
+    """Yield the ledger's sums of ``[start, end)``, one UTC day at a time."""
+    days, reads = _split_at_midnight(start, end), deque[asyncio.Task[Totals]]()
+    try:
+        for number in range(len(days)):
+            for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
+                reads.append(asyncio.create_task(ledger.totals(kind, *day)))
+            yield await reads.popleft()
+            if progress is not None:
+                progress((number + 1) / len(days))
+    finally:
+        for read in reads:
+            read.cancel()
+        await asyncio.gather(*reads, return_exceptions=True)
 
 
 def _split_at_midnight(start: int, end: int) -> list[tuple[int, int]]:

@@ -4,12 +4,13 @@ import contextlib
 import io
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import aiohttp
 import msgspec
 
 from cfa.config.report import FORMATS
+from cfa.reports.incidents import ReportedIncident
 from cfa.reports.model import Report
 from cfa.reports.page import render
 from cfa.reports.period import Period
@@ -18,32 +19,47 @@ from cfa.reports.sheets import write_csv, write_parquet, write_xlsx
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
 
+T = TypeVar("T")
+
 
 class ReportUnavailable(OSError):
     """The alarm engine did not return a report. The message gives the cause and a remedy."""
 
 
+class _IncidentList(msgspec.Struct):
+    incidents: list[ReportedIncident]
+
+
 async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None = None) -> Report:
     """Fetch ``GET /v1/report``. Raises ``ValueError`` for an invalid week, or :class:`ReportUnavailable`."""
-    period = Period.parse(week)
+    return await _fetch(cfa_url, "/v1/report", {"week": Period.parse(week).name}, headers, Report)
+
+
+async def fetch_incidents(cfa_url: str, start: float, end: float, headers: dict[str, str]) -> list[ReportedIncident]:
+    """Fetch ``GET /v1/report/incidents``. Raises :class:`ReportUnavailable`."""
+    query = {"since": f"{start:.0f}", "until": f"{end:.0f}"}
+    return (await _fetch(cfa_url, "/v1/report/incidents", query, headers, _IncidentList)).incidents
+
+
+async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[str, str] | None, kind: type[T]) -> T:
     timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=3.0)
     try:
         async with (
             aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
-            session.get(f"{cfa_url.rstrip('/')}/v1/report", params={"week": period.name}) as response,
+            session.get(f"{cfa_url.rstrip('/')}{path}", params=query) as response,
         ):
             body = await response.read()
     except (aiohttp.ClientError, OSError, TimeoutError) as error:
         raise ReportUnavailable(
             f"no alarm engine at {cfa_url} ({str(error) or 'no answer'}): start it with `fivenines up` or `fivenines cfa run`, set"
-            " cfa.host and cfa.port, or read the ledger's files with --history"
+            " cfa.host and cfa.port, or read the ledger's files with `fivenines report --history`"
         ) from error
     if response.status != 200:
         raise ReportUnavailable(
             f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_error_message(body)}"
         )
     try:
-        return msgspec.json.decode(body, type=Report)
+        return msgspec.json.decode(body, type=kind)
     except msgspec.DecodeError as error:
         raise ReportUnavailable(
             f"what answers at {cfa_url} is no alarm engine of this version ({error}): set cfa.host and cfa.port, or upgrade it"
@@ -84,7 +100,9 @@ def check_formats(formats: Sequence[str]) -> None:
     if unknown or not formats:
         raise ValueError(f"unknown format {', '.join(unknown) or '(none)'}: there are {', '.join(FORMATS)}")
     if "pdf" in formats and not has_pdf():
-        raise ValueError("PDF needs WeasyPrint and Pango: pip install 'fivenines[pdf]', and see docs/guide/report.md")
+        raise ValueError(
+            "PDF needs WeasyPrint and Pango: python -m pip install 'weasyprint>=66', and see docs/guide/report.md"
+        )
 
 
 def has_pdf() -> bool:

@@ -10,67 +10,43 @@ import pickle
 import sys
 import tempfile
 from collections.abc import Callable
-from contextlib import AsyncExitStack
 from pathlib import Path
 
 import msgspec
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver
-from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
-from cfa.incidents.incident import Incident
-from cfa.reports.compute import CombinedLedgers, compute_report
+from cfa.reports.collectors import fetch_counters, open_collectors
+from cfa.reports.compute import compute_report
 from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, media_type
-from cfa.reports.files import REPORT_TIMEOUT_SECONDS, has_pdf, write_report
+from cfa.reports.files import has_pdf, write_report
+from cfa.reports.incidents import ReportedIncident
 from cfa.reports.layout import one_line_summary
-from cfa.reports.model import Report, ReportedIncident
+from cfa.reports.model import Report
 from cfa.reports.page import render_mail_body
 from cfa.reports.period import Period
-from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.durable_files import make_folder, replace_durably
-from fivenines_core.wire.totals import Totals
 
 NICENESS = 5
 
 
-async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[Incident], now: float) -> Report:
+async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float) -> Report:
     """Fetch the period's request counts from the configured collectors, and compute the report."""
-    async with AsyncExitStack() as stack:
-
-        def client(url: str) -> CollectorClient:
-            tls_config = config.collector_tls
-            tls = (
-                client_tls(tls_config.ca_file, tls_config.certificate_file, tls_config.key_file)
-                if url.startswith("https:")
-                else None
-            )
-            collector = CollectorClient(url, config.collector_token_file, tls)
-            stack.push_async_callback(collector.close)
-            return collector
-
-        counters = None
-        if config.counters_feed and (starts := period.starts_until(now)):
-            span = {"start": str(starts.start), "end": str(starts.stop)}
-            counters = await client(config.counters_feed).fetch(
-                "/v1/counters/totals", span, REPORT_TIMEOUT_SECONDS, Totals.decode
-            )
-        reported_incidents = [
-            ReportedIncident.of(incident) for incident in incidents if incident.category != "monitoring"
-        ]
-        ledgers = CombinedLedgers([client(url) for url in config.ledger_urls])
-        return await compute_report(config, period, ledgers, reported_incidents, now, counters=counters)
+    counters = await fetch_counters(config, period.starts_until(now))
+    async with open_collectors(config) as ledgers:
+        return await compute_report(config, period, ledgers, incidents, now, counters=counters)
 
 
 def as_json(
-    config: CfaConfig, period: Period, incidents: list[Incident], now: float, extra_fields: dict[str, object]
+    config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float, extra_fields: dict[str, object]
 ) -> None:
     """Print the report as JSON, with ``extra_fields`` added."""
     report = asyncio.run(_load_and_compute(config, period, incidents, now))
     sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | extra_fields))
 
 
-def publish(config: CfaConfig, period: Period, incidents: list[Incident], now: float, folder: Path) -> None:
+def publish(config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float, folder: Path) -> None:
     """Compute the report and save it in ``folder``."""
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
     link = f"{config.console_url.rstrip('/')}/reports/{period.name}/fivenines-{period.name}.html"

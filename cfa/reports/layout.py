@@ -9,28 +9,26 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from cfa.reports import wording
+from cfa.reports import trend_wording, wording
+from cfa.reports.incidents import Outage, ReportedIncident
 from cfa.reports.model import (
     SOURCE_PRIORITY,
     AvailabilityFigure,
     DayLine,
     LatencyLine,
     Report,
-    ReportedIncident,
     ScopeSummary,
     TotalLine,
     source_rank,
 )
-from cfa.reports.period import Period
 from cfa.reports.summary import worst_first
-from fivenines_core.model.subject import owner_of
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.AvailabilityFigure.source`, in display order."""
 MIN_COVERAGE = 0.9
 """Below this fraction of observed time, even the shortest summary mentions the coverage."""
 SERVICE_TITLES = ("Checks", "Parts of services")
-TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Asked from", "Zones of the servers", "Reads and writes")
+TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Locations", "Zones of the servers", "Reads and writes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,13 +40,14 @@ class Headline:
     """
 
     name: str
+    title: str
     figure: AvailabilityFigure
     days: tuple[DayLine, ...]
     others: tuple[AvailabilityFigure, ...]
     summary: ScopeSummary | None
     latency: LatencyLine | None
-    incidents: tuple[ReportedIncident, ...]
-    blips: tuple[ReportedIncident, ...]
+    outages: tuple[tuple[ReportedIncident, Outage], ...]
+    blips: tuple[tuple[ReportedIncident, Outage], ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,7 +76,7 @@ def title_subject(report: Report) -> str:
     services |= {line.scope for line in report.totals if line.scope_kind == "service"}
     if has_store(report) or not services:
         return report.region
-    return f"{len(services):,} services" if len(services) > 1 else services.pop()
+    return f"{len(services):,} services" if len(services) > 1 else report.title_of(services.pop())
 
 
 def sources_with_data(report: Report) -> list[str]:
@@ -107,17 +106,14 @@ def build_headlines(report: Report) -> list[Headline]:
         pages.append(
             Headline(
                 name=scope or region_title,
+                title=report.title_of(scope) or region_title,
                 figure=first,
                 days=tuple(days[kind, scope, first.source]),
                 others=tuple(others),
                 summary=summaries.get((kind, scope)),
                 latency=next((line for line in report.latency if line.scope == scope and line.n), None),
-                incidents=tuple(
-                    incident
-                    for incident in notified
-                    if not scope or scope in {owner_of(table) for table in incident.tables}
-                ),
-                blips=tuple(blip for blip in blips if scope in blip.tables),
+                outages=tuple(outage_rows(notified, scope or None, report)),
+                blips=tuple(outage_rows(blips, scope, report)),
             )
         )
     services = [page for page in pages if page.figure.scope_kind == "service"]
@@ -136,7 +132,11 @@ def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
 
 def one_line_summary(report: Report) -> str:
     """Summarise the report in one line, for the mail's subject and the list of reports."""
-    phrases = [wording.outcome(kind, lines) for kind in ("service", "table") if (lines := ranked_totals(report, kind))]
+    phrases = [
+        wording.outcome(kind, lines, report.title_of)
+        for kind in ("service", "table")
+        if (lines := ranked_totals(report, kind))
+    ]
     best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
     if best_coverage < MIN_COVERAGE:
         phrases.append(wording.coverage(best_coverage))
@@ -148,28 +148,27 @@ def describe_failures(page: Headline, report: Report) -> str:
 
     A ticket without failures, such as one for an expiring certificate, adds no incident time.
     """
-    spans = []
-    for incident in (incident for incident in page.incidents if incident.failures or incident.severity == "page"):
-        *earlier, (began, ended) = incident.episodes or ((incident.began_at, incident.closed_at),)
-        confirmation_seconds = (
-            0.0 if incident.failing_seconds is None else (incident.duration_seconds or 0.0) - incident.failing_seconds
-        )
-        spans += [*earlier, (began, ended and ended - confirmation_seconds)]
+    spans = [
+        (outage.began_at, outage.ended_at)
+        for incident, outage in page.outages
+        if incident.failures or incident.severity == "page"
+    ]
+    incidents = {incident.id for incident, _ in page.outages}
     end = min(report.end, report.computed_at)
     seconds = _watched_seconds(((max(began, report.start), min(ended or end, end)) for began, ended in spans), report)
-    incident_sentence = wording.counted(len(page.incidents), "incident") + (
+    incident_sentence = wording.counted(len(incidents), "incident") + (
         f", {wording.duration(seconds)} in all. " if seconds else ". "
     )
     caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""
     return (
-        (incident_sentence if page.incidents else "")
+        (incident_sentence if incidents else "")
         + wording.describe_failed_requests(page.figure.bad, page.figure.n)
         + caveat
     )
 
 
-def mail_facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
-    """Yield the page's summary cards as (label, text) lines for the mail."""
+def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
+    """Yield the page's summary cards, and the trends that call for action, as (label, text) lines for the mail."""
     if (summary := page.summary) is None:
         return
     yield "Error budget of 30 days", wording.budget(summary.shown_budget_left)
@@ -180,8 +179,14 @@ def mail_facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
         " → ".join(wording.against(ratio, page.figure.objective) for ratio in summary.weeks.values()),
     )
     if summary.slowest_hour is not None:
-        yield "Slowest hour", f"{period.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})"
-    yield "Nobody watched", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
+        yield (
+            "Slowest hour",
+            f"{report.span.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})",
+        )
+    yield "Without data", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
+    for trend in report.trends.services if report.trends else ():
+        if report.trends and trend.service == page.name:
+            yield from trend_wording.warnings(trend, report.trends)
 
 
 def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:
@@ -223,7 +228,7 @@ def _is_default_view(figure: AvailabilityFigure) -> bool:
 def _section_title(figure: AvailabilityFigure) -> str:
     """Return the title of the figure's table; empty for headlines and for a component that is the entire service."""
     if figure.scope_kind == "zone":
-        return "Zones of the servers" if figure.vantage == "server" else "Asked from"
+        return "Zones of the servers" if figure.vantage == "server" else "Locations"
     if figure.scope_kind == "table" and figure.of_service:
         return "Parts of services" if "/" in figure.scope else ""
     titles = {"table": "Tables", "endpoint": "Checks" if figure.of_service else "Endpoints", "side": "Reads and writes"}
@@ -231,17 +236,30 @@ def _section_title(figure: AvailabilityFigure) -> str:
 
 
 def paged_seconds(report: Report) -> float:
-    """Return the total time during which at least one paging incident was open. Overlaps count once."""
-    pages = (incident for incident in report.incidents if incident.severity == "page")
-    return _watched_seconds((episode for incident in pages for episode in incident.episodes), report)
+    """Return the total duration of the outages of all paging incidents. Overlaps count once."""
+    outages = (
+        outage for incident in report.incidents if incident.severity == "page" for outage in incident.outages_of(None)
+    )
+    return _watched_seconds(((outage.began_at, outage.ended_at) for outage in outages), report)
 
 
-def without_off_time(seconds: float | None, incident: ReportedIncident, report: Report) -> float | None:
-    """Return a length of the incident, less the time within it in which fivenines was off. None if it is open."""
-    if seconds is None:
-        return None
-    off_seconds = _union_seconds(incident.episodes, report.computed_at) - _watched_seconds(incident.episodes, report)
-    return max(0.0, seconds - off_seconds)
+def outage_rows(
+    incidents: Iterable[ReportedIncident], service: str | None, report: Report
+) -> list[tuple[ReportedIncident, Outage]]:
+    """Return the period's outages of one service, or for None of whole incidents, each with its incident."""
+    rows = [
+        (incident, outage)
+        for incident in incidents
+        for outage in incident.outages_of(service)
+        if outage.overlaps(report.start, report.end)
+    ]
+    return sorted(rows, key=lambda row: row[1].began_at)
+
+
+def off_seconds(outage: Outage, report: Report) -> float:
+    """Return the time within an outage in which fivenines was off."""
+    span = [(outage.began_at, outage.ended_at)]
+    return round(_union_seconds(span, report.computed_at) - _watched_seconds(span, report))
 
 
 def _watched_seconds(episodes: Iterable[tuple[float, float | None]], report: Report) -> float:

@@ -8,10 +8,10 @@ them in five-minute intervals.
 from dataclasses import dataclass, field
 from typing import Literal
 
-from cfa.incidents.incident import Episode, Incident
-from cfa.messages.titles import title_of
+from cfa.reports.incidents import Outage, ReportedIncident
 from cfa.reports.period import Period
 from cfa.reports.sla import Verdict
+from cfa.reports.trend_model import Trends, WeekTrend
 
 View = Literal["sla", "requests", "customer"]
 """The ways of calculating availability.
@@ -156,73 +156,6 @@ class CoverageLine:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ReportedIncident:
-    """One incident of the period, as the report lists it."""
-
-    id: str
-    severity: str
-    state: str
-    scope: dict[str, str]
-    operations: tuple[str, ...]
-    side: str
-    began_at: float
-    paged_at: float | None
-    closed_at: float | None
-    duration_seconds: float | None
-    summary: str
-    episodes: tuple[tuple[float, float | None], ...] = ()
-    """The start and end of each episode. An ongoing episode has no end."""
-    failing_seconds: float | None = None
-    """The time from the first failure to the last. ``duration_seconds`` also includes the wait to confirm recovery."""
-    tables: tuple[str, ...] = ()
-    failures: int = 0
-    attempts: int = 0
-    category: str = "availability"
-    folded_into: str | None = None
-    notes: tuple[str, ...] = ()
-    title: str = ""
-    blip: bool = False
-    """True for an outage that ended before it would have paged."""
-
-    @classmethod
-    def of(cls, incident: Incident) -> "ReportedIncident":
-        """Summarise an incident for the report, with all its episodes, each starting at its first failed attempt."""
-        episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
-        page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
-        durations = [
-            episode.closed_at - episode.first_failure_at for episode in episodes if episode.closed_at is not None
-        ]
-        last_failure = incident.recovery and max(incident.recovery.last_failure_at, incident.first_failure_at)
-        confirmation_seconds = (
-            max(0.0, incident.closed_at - last_failure) if incident.closed_at and last_failure else 0.0
-        )
-        scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
-        return cls(
-            id=incident.id,
-            severity="page" if page_times else incident.severity,
-            state=incident.state,
-            scope=incident.scope,
-            operations=incident.operations,
-            side=incident.side,
-            began_at=episodes[0].first_failure_at,
-            paged_at=min(page_times, default=None),
-            closed_at=incident.closed_at,
-            duration_seconds=None if incident.closed_at is None else sum(durations),
-            summary=incident.summary,
-            episodes=tuple((episode.first_failure_at, episode.closed_at) for episode in episodes),
-            failing_seconds=None if incident.closed_at is None else sum(durations) - confirmation_seconds,
-            tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
-            failures=incident.evidence.failures,
-            attempts=incident.evidence.attempts,
-            category=incident.category,
-            folded_into=incident.folded_into,
-            notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
-            title=title_of(incident),
-            blip=incident.closed_reason == "blip",
-        )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class TotalLine(SourcedLine):
     """The totals of one service, component or table over the period. Each gets a line, however many there are."""
 
@@ -312,6 +245,8 @@ class Report:
     * ``left_out``: the number of services and tables that appear only in ``totals``, as others had more failures.
     * ``incidents_known``: false if incidents were not fetched.
     * ``off_spans``: the start and end of each long stretch without any data, in which fivenines was off.
+    * ``titles``: the title of each service that has one.
+    * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
     """
 
     region: str
@@ -341,6 +276,23 @@ class Report:
     summaries: tuple[ScopeSummary, ...] = ()
     totals: tuple[TotalLine, ...] = ()
     off_spans: tuple[tuple[int, int], ...] = ()
+    titles: dict[str, str] = field(default_factory=dict)
+    trends: Trends | None = None
+
+    @property
+    def outages(self) -> list[Outage]:
+        """The outages of all services in the period."""
+        outages = (outage for incident in self.incidents if not incident.folded_into for outage in incident.outages)
+        return [outage for outage in outages if outage.overlaps(self.start, self.end)]
+
+    @property
+    def weeks(self) -> list[WeekTrend]:
+        """The weeks of all services' trends."""
+        return [week for trend in self.trends.services for week in trend.weeks] if self.trends else []
+
+    def title_of(self, service: str) -> str:
+        """Return a service's title, or its name if it has none."""
+        return self.titles.get(service, service)
 
     @property
     def span(self) -> Period:

@@ -6,9 +6,10 @@ from typing import Any
 
 import jinja2
 
-from cfa.reports import layout, wording
+from cfa.reports import layout, trend_wording, wording
 from cfa.reports.model import Report
 from cfa.reports.strip import SHADES, merge_runs, shade, strip
+from cfa.reports.trend_charts import hours_chart, weeks_chart
 
 PAGE_ROWS = 1000
 MAIL_ROWS = 10
@@ -30,6 +31,7 @@ def render(report: Report, max_rows: int = PAGE_ROWS) -> str:
         by_letter=layout.sla_figures_by_source(report),
         sections=layout.build_sections(report),
         strips=[(name, _render_source_strip(report, name)) for name in sources],
+        outages=layout.outage_rows((incident for incident in report.incidents if not incident.blip), None, report),
         incident_seconds=layout.paged_seconds(report),
     )
 
@@ -48,20 +50,33 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
         lstrip_blocks=True,
         undefined=jinja2.StrictUndefined,
     )
-    names = ("against", "availability", "budget", "coverage", "duration", "felt", "interval", "percent", "within")
+    names = (
+        "against",
+        "availability",
+        "budget",
+        "coverage",
+        "duration",
+        "impact",
+        "budget_cost",
+        "time_to_page",
+        "interval",
+        "percent",
+        "within",
+    )
     filters: dict[str, Any] = {
-        "utc": lambda at: f"{dt.datetime.fromtimestamp(at, tz=dt.UTC):%Y-%m-%d %H:%M:%S}",
+        "stamp": lambda at: f"{report.span.local(at):%Y-%m-%d %H:%M:%S}",
         "local": report.span.format_time,
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
         "number": lambda value: f"{value:,}",
-        "what": wording.what,
-        "watched": lambda seconds, incident: layout.without_off_time(seconds, incident, report),
+        "service_title": report.title_of,
+        "off_seconds": lambda outage: layout.off_seconds(outage, report),
         "in_time": wording.in_time,
-        "facts": lambda page: layout.mail_facts(page, report.span),
+        "facts": lambda page: layout.mail_facts(page, report),
         "story": lambda page: layout.describe_failures(page, report),
     }
     environment.filters |= filters | {name: getattr(wording, name) for name in names}
     environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
+    environment.globals |= {"trend_wording": trend_wording, "weeks_chart": weeks_chart, "hours_chart": hours_chart}
     return environment.get_template(template).render(
         report=report,
         subject=layout.title_subject(report),

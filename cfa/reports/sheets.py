@@ -7,21 +7,25 @@ import re
 from collections.abc import Iterator
 from dataclasses import MISSING, dataclass, fields
 from pathlib import Path
-from typing import Any, get_args, get_type_hints
+from typing import Any
 
-from cfa.reports.model import Report
+from cfa.reports.incidents import Outage, ReportedIncident
+from cfa.reports.model import AvailabilityFigure, CoverageLine, DayLine, IntervalLine, LatencyLine, Report, TotalLine
+from cfa.reports.trend_model import WeekTrend
 
-TABLES = {
-    "totals": "totals",
-    "figures": "figures",
-    "days": "days",
-    "latency": "latency",
-    "intervals": "timeline",
-    "coverage": "coverage",
-    "incidents": "incidents",
+TABLES: dict[str, tuple[str, type]] = {
+    "totals": ("totals", TotalLine),
+    "figures": ("figures", AvailabilityFigure),
+    "days": ("days", DayLine),
+    "latency": ("latency", LatencyLine),
+    "intervals": ("timeline", IntervalLine),
+    "coverage": ("coverage", CoverageLine),
+    "incidents": ("incidents", ReportedIncident),
+    "outages": ("outages", Outage),
+    "weeks": ("weeks", WeekTrend),
 }
-"""File name suffixes, mapped to the attribute of the report that holds the rows."""
-TIME_COLUMNS = ("start", "began_at", "paged_at", "closed_at", "episodes")
+"""File name suffixes, mapped to the attribute of the report that holds the rows, and to their type."""
+TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", "closed_at", "episodes")
 """Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
 TRAILING_COLUMNS = (
     "failing_seconds",
@@ -35,7 +39,7 @@ TRAILING_COLUMNS = (
     "blip",
 )
 """Incident columns that go after the ``_utc`` columns, because programs may read the earlier ones by position."""
-RATIO_COLUMNS = ("ratio", "low", "high", "objective", "coverage")
+RATIO_COLUMNS = ("ratio", "low", "high", "objective", "coverage", "budget_burned", "failure_ratio")
 SHEET_ROWS = 1_048_575
 """The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""
 _MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
@@ -54,12 +58,12 @@ class SheetColumn:
 
 def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
     """Yield each table's name and columns, even if it has no rows. Fields with a default come after the others."""
-    for table, attribute in TABLES.items():
+    for table, (attribute, row_type) in TABLES.items():
         columns, times, last = [], [], []
-        row_type = get_args(get_type_hints(Report)[attribute])[0]
-        for field in sorted(fields(row_type), key=lambda candidate: candidate.default is not MISSING):
+        rows, own_fields = getattr(report, attribute), [field for field in fields(row_type) if field.name != "outages"]
+        for field in sorted(own_fields, key=lambda candidate: candidate.default is not MISSING):
             name, hint = field.name, field.type
-            values = [getattr(row, name) for row in getattr(report, attribute)]
+            values = [getattr(row, name) for row in rows]
             kind = next(
                 (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
             )

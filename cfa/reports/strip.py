@@ -12,7 +12,7 @@ SHADES = {
     "light": ("#eda93b", "≤ 1 %"),
     "strong": ("#dd6b30", "≤ 10 %"),
     "dark": ("#b3202c", "> 10 %"),
-    "none": ("#cfd3d8", "not watched"),
+    "none": ("#cfd3d8", "no data"),
     "excluded": ("#8fa9d6", "excluded"),
 }
 """The colour and legend text of each shade. Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG."""
@@ -42,19 +42,20 @@ def merge_runs(
 def strip(all_runs: Sequence[IntervalRun], period: Period, day_labels: Sequence[str] = ()) -> str:
     """Return the period's SVG, with one of ``day_labels`` at the end of each day's row. The future stays blank."""
     days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
-    elements = [_svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
+    elements = [svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
     for number, day in enumerate(days):
         y = _TOP + number * _ROW
-        elements += [_svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
-        elements += [_svg_text(width, y + 12, figure, "end") for figure in day_labels[number : number + 1]]
+        elements += [svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
+        elements += [svg_text(width, y + 12, figure, "end") for figure in day_labels[number : number + 1]]
     return (
         f'<svg class="strip" viewBox="0 0 {width} {_TOP + len(days) * _ROW}" role="img" font-family="sans-serif"'
         f' aria-label="Availability by five-minute interval">{"".join(elements)}</svg>'
     )
 
 
-def _svg_text(x: int, y: int, text: str, anchor: str = "start") -> str:
-    return f'<text x="{x}" y="{y}" font-size="12" fill="#5c646d" text-anchor="{anchor}">{text}</text>'
+def svg_text(x: float, y: float, text: str, anchor: str = "start") -> str:
+    """Return a label. ``text`` is not escaped, so it must not come from users."""
+    return f'<text x="{x:g}" y="{y:g}" font-size="12" fill="#5c646d" text-anchor="{anchor}">{text}</text>'
 
 
 def _svg_bars(all_runs: Sequence[IntervalRun], day: Period, y: int) -> Iterator[str]:

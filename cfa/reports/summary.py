@@ -11,14 +11,17 @@ import numpy as np
 
 from cfa.api.services.budget import full_budget_remaining
 from cfa.reports.aggregate import IntervalAggregator, Ints, ScopeKey
+from cfa.reports.counting import bad_outcomes, is_counted
 from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
 from cfa.reports.period import Period
-from cfa.reports.sla import PROCESSED, verdict_from_counts
+from cfa.reports.sla import verdict_from_counts
 from cfa.reports.strip import merge_runs
+from cfa.reports.trend_counts import TrendCounts
+from cfa.reports.trend_model import DEFAULT_WEEKS
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import BAD, Level, Outcome
+from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.totals import Totals
 
@@ -53,7 +56,7 @@ class TimeBins:
     def _scopes(self, totals: Totals) -> Iterator[tuple[int, ScopeKey]]:
         """Yield (index in ``totals.keys``, scope) for each scope that a ledger key counts towards."""
         for number, key in enumerate(totals.keys):
-            if key.recused or key.excluded or key.at_node or key.level is Level.CONFIRM:
+            if not is_counted(key):
                 continue
             service = service_of(key.table or "", key.operation)
             names = {"region": "" if totals.kind == "cells" else None, "service": service}
@@ -64,21 +67,19 @@ class TimeBins:
                     yield number, (key.vantage.value, kind, name, key.level.value)
 
     def good_and_bad(self, key: ScopeKey, start: int, end: int) -> tuple[int, int]:
-        """Return the good and bad counts between two edges. For servers, only requests that they answered count."""
+        """Return the good and bad counts between two edges."""
         if key not in self.sums:
             return 0, 0
         between = self.sums[key][self.edges.index(start) : self.edges.index(end)]
         counts = dict(zip(OUTCOMES, between.sum(axis=0).tolist(), strict=True))
-        return counts[Outcome.SUCCESS], sum(
-            counts[outcome] for outcome in BAD if key[0] != "server" or outcome in PROCESSED
-        )
+        return counts[Outcome.SUCCESS], sum(counts[outcome] for outcome in bad_outcomes(key[0]))
 
 
 class ReportBins:
-    """The three sets of time bins of one report. They need the ledger's counts from ``since`` onwards.
+    """The time bins of one report.
 
-    ``period_totals`` has one bin for the whole period. ``trend`` has bins for the recent weeks and the 30-day error
-    budget. ``hours`` has a latency histogram for each hour.
+    ``period_totals`` has one bin for the whole period. ``recent`` has bins for the last four weeks and the 30-day
+    error budget, from ``since`` onwards. ``hours`` has a latency histogram for each hour. ``trends`` reaches further back.
     """
 
     def __init__(self, period: Period, until: int) -> None:
@@ -86,14 +87,17 @@ class ReportBins:
         self.weeks = Period.week_of(max(period.start, until - 1), period.zone).weeks(WEEKS)
         self.since = until - BUDGET_SECONDS
         self.period_totals = TimeBins((period.start, until), "service", "part", "table")
-        self.trend = TimeBins((self.since, *(week.start for week in self.weeks), until), "service", "region")
+        self.recent = TimeBins((self.since, *(week.start for week in self.weeks), until), "service", "region")
         self.hours = TimeBins((*range(period.start, until, 3600), until), "service")
+        self.trends = TrendCounts(until, DEFAULT_WEEKS, period.zone)
 
     def add(self, *chunks: Totals) -> None:
         """Add ledger sums of any kind to the bins that use them."""
         for chunk in chunks:
-            for bins in (self.hours,) if chunk.kind == "latency" else (self.period_totals, self.trend):
+            for bins in (self.hours,) if chunk.kind == "latency" else (self.period_totals, self.recent):
                 bins.add(chunk)
+            if chunk.kind == "tables":
+                self.trends.add(chunk)
 
     @property
     def has_services(self) -> bool:
@@ -140,8 +144,8 @@ def build_summaries(
     keys = [key for key in aggregator.scopes if key[1] in ("service", "region")]
     keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
-        weeks = {week.name: bins.trend.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
-        month, allowed = bins.trend.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
+        weeks = {week.name: bins.recent.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
+        month, allowed = bins.recent.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = {start: (interval.good, interval.bad) for start, interval in aggregator.scopes[key].items()}

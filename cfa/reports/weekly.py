@@ -11,12 +11,14 @@ from collections.abc import Awaitable, Callable
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
-from cfa.engine.state.database import ALL, StateStore
+from cfa.engine.state.database import StateStore
+from cfa.reports.compute import incidents_needed_from
 from cfa.reports.edition import Edition, read_edition
 from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.period import Period
 from cfa.reports.receivers import deliver, list_receivers
 from cfa.reports.schedule import due_weeks, next_due_at, week_number
+from cfa.reports.stored_incidents import load_incidents
 
 logger = logging.getLogger("cfa.weekly")
 
@@ -75,7 +77,8 @@ class WeeklyReports:
         """Return the week's finished report from disk, generating it first if it is missing."""
         folder = self._config.reports_dir / week.name
         if (edition := await asyncio.to_thread(read_edition, folder)) is None:
-            incidents = await self._store.run(self._store.incidents, week.start, week.end, ALL)
+            since = incidents_needed_from(week, self._clock())
+            incidents = await load_incidents(self._store, self._config.inventory, since, week.end)
             await run_in_child("publish", self._config, week, incidents, self._clock(), folder)
             if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")

@@ -1,11 +1,12 @@
 """Format the report's numbers as human-readable text; the templates use these functions as filters (pure)."""
 
-import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from math import ceil, floor, log10
 
-from cfa.reports.model import AvailabilityFigure, LatencyLine, ReportedIncident, TotalLine
+from cfa.reports.incidents import Outage
+from cfa.reports.model import AvailabilityFigure, LatencyLine, TotalLine
+from fivenines_core.model import formatting
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SOURCES = {
@@ -17,6 +18,14 @@ SOURCES = {
 }
 """Display names for the values of :attr:`cfa.reports.model.AvailabilityFigure.source`."""
 VIEWS = {"sla": "SLA view", "requests": "Request availability", "customer": "Customer view"}
+PLACES = {
+    "zone": "in zone {}",
+    "observer_zone": "from location {}",
+    "host": "from {}",
+    "endpoint": "on {}",
+    "router": "at {}",
+}
+"""The phrase for each key of an incident's scope."""
 VERDICTS = {"ok": "met", "breach": "missed", "not_enough_evidence": "not enough evidence", "unobserved": "unobserved"}
 
 
@@ -48,15 +57,8 @@ def interval(figure: AvailabilityFigure) -> str:
 
 
 def duration(seconds: float | None) -> str:
-    """Format a duration as ``58 s``, ``4 min 10 s`` or ``2 h 03 min``."""
-    if seconds is None:
-        return "still open"
-    rounded = max(0, round(seconds))
-    if rounded < 60:
-        return f"{seconds:.1f} s" if seconds < 10 else f"{rounded} s"
-    if rounded < 3600:
-        return f"{rounded // 60} min {rounded % 60:02d} s".removesuffix(" 00 s")
-    return f"{rounded // 3600} h {rounded % 3600 // 60:02d} min".removesuffix(" 00 min")
+    """Format a duration as pages and the console do. None is that of something that has not ended."""
+    return "still open" if seconds is None else formatting.duration(seconds)
 
 
 def percent(ratio: float) -> str:
@@ -99,26 +101,38 @@ def within(bound_ms: float | None) -> str:
 
 def in_time(line: LatencyLine) -> str:
     """Return a sentence that states how many responses met the latency limit."""
-    return f"{against(line.ratio, line.objective)} of the answers came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
+    return f"{against(line.ratio, line.objective)} of the responses came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
 
 
-def what(incident: ReportedIncident) -> str:
-    """Return an incident's title, or else its summary without the evidence and the UTC time."""
-    return incident.title or re.split(r", [\d.]+ % since \d\d:", incident.summary)[0]
+def impact(outage: Outage) -> str:
+    """Describe who was affected, such as ``33.3 % of requests failed, in zone az1``. Empty if it is not known.
 
-
-def felt(incident: ReportedIncident) -> str:
-    """Describe an incident's impact, such as ``33 % of requests, zone az1``.
-
-    Its counts include confirmation probes, which no availability figure includes.
+    The ratio includes retries, which no availability includes.
     """
-    phrases = [f"{key} {value}" for key, value in incident.scope.items() if key != "service"]
-    if incident.attempts:
-        phrases.insert(0, f"{incident.failures / incident.attempts * 100:.3g} % of requests")
-    return ", ".join(phrases) or "not known"
+    phrases = [
+        PLACES.get(key, f"{key.replace('_', ' ')} {{}}").format(value)
+        for key, value in outage.scope.items()
+        if key not in ("service", "region")
+    ]
+    if outage.failure_ratio:
+        phrases.insert(0, f"{formatting.percent(outage.failure_ratio)} of requests failed")
+    text = ", ".join(phrases)
+    return text[:1].upper() + text[1:]
 
 
-def outcome(kind: str, lines: Sequence[TotalLine]) -> str:
+def budget_cost(outage: Outage) -> str:
+    """Format the part of the 30-day error budget that an outage used."""
+    return "–" if outage.budget_burned is None else formatting.budget_percent(outage.budget_burned)
+
+
+def time_to_page(outage: Outage) -> str:
+    """Format the time from the first failure to the page."""
+    if outage.paged_at is None:
+        return "no page"
+    return "already paged" if outage.paged_at < outage.began_at else duration(outage.paged_at - outage.began_at)
+
+
+def outcome(kind: str, lines: Sequence[TotalLine], title_of: Callable[[str], str]) -> str:
     """Summarise the verdicts of ``lines``, which are sorted worst first.
 
     Examples: ``shop 99.94 %, promised 99.9 %: met`` and ``3 services: 1 missed (shop), 2 met``.
@@ -126,10 +140,10 @@ def outcome(kind: str, lines: Sequence[TotalLine]) -> str:
     first, verdicts = lines[0], Counter(line.verdict for line in lines)
     if len(lines) == 1:
         figure = f" {against(first.ratio, first.objective)}" if first.n else ""
-        return f"{first.scope}{figure}, promised {percent(first.objective)}: {VERDICTS[first.verdict]}"
+        return f"{title_of(first.scope)}{figure}, promised {percent(first.objective)}: {VERDICTS[first.verdict]}"
     labels = VERDICTS | {"not_enough_evidence": "without enough evidence"}
     if verdicts["breach"] <= 3:
-        labels["breach"] += f" ({', '.join(line.scope for line in lines[: verdicts['breach']])})"
+        labels["breach"] += f" ({', '.join(title_of(line.scope) for line in lines[: verdicts['breach']])})"
     return f"{counted(len(lines), kind)}: " + ", ".join(
         f"{count:,} {labels[verdict]}" for verdict, count in verdicts.items()
     )

@@ -1,9 +1,10 @@
 """HTTP routes for the ledger's totals, availability, graph points and exclusions (shell).
 
 An *exclusion* takes a time span out of the availability statistics; an *undoing* is a record that cancels one.
-``kind=cells`` means summed by zone and endpoint. ``version`` asks for the counts as they were before later corrections.
+``kind=cells`` means summed by zone and endpoint, and ``kind=checks`` by table too. ``version`` asks for the counts as
+they were before later corrections.
 
-* ``GET /v1/totals?kind=tables|cells|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
+* ``GET /v1/totals?kind=tables|cells|checks|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
 * ``GET /v1/points?kind=tables|latency|cells&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.

@@ -24,6 +24,7 @@ from numpy.typing import NDArray
 
 from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS, SeriesDictionary, split_keys
+from collector.ledger.arrow_arrays import from_numpy, from_strings, to_numpy
 from fivenines_core.io.durable_files import make_folder, sync_folder
 from fivenines_core.wire.column_batch import PLACES
 from fivenines_core.wire.counts import OUTCOMES
@@ -111,9 +112,9 @@ class SealedIntervals:
             column_names = _list_count_columns(file)
             columns = ["series", *(COLUMN_OF[place] for place in column_names)]
             table = file.read_row_groups(groups, columns=columns, use_threads=False)
-        series = table["series"].to_numpy()
+        series = to_numpy(table["series"])
         is_requested = np.isin(series, ids)
-        counts = {place: table[COLUMN_OF[place]].to_numpy()[is_requested] for place in column_names}
+        counts = {place: to_numpy(table[COLUMN_OF[place]])[is_requested] for place in column_names}
         return sealed.version, counts, series[is_requested]
 
     def read_outcomes(self, start: int) -> IntervalCounts:
@@ -146,15 +147,15 @@ def build_arrow_table(
     used = interval_counts.used_ids()
     tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
     columns: dict[str, Any] = {
-        "series": pa.array(used.astype(np.uint32)),
-        "start": pa.array(np.full(len(used), start, np.int64)),
-        "version": pa.array(np.full(len(used), version, np.int32)),
+        "series": from_numpy(used.astype(np.uint32)),
+        "start": from_numpy(np.full(len(used), start, np.int64)),
+        "version": from_numpy(np.full(len(used), version, np.int32)),
         "table": _to_string_column(tables, dictionary.tables.values),
     }
     for index, name in enumerate(DIMENSIONS):
         columns[name] = _to_dictionary_column(shapes, [shape[index] for shape in dictionary.shapes.values])
     return pa.table(
-        columns | {COLUMN_OF[place]: pa.array(counts) for place, counts in interval_counts.select(used).items()}
+        columns | {COLUMN_OF[place]: from_numpy(counts) for place, counts in interval_counts.select(used).items()}
     )
 
 
@@ -163,7 +164,7 @@ def _to_string_column(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array"
     used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
     ranks = np.zeros(len(texts) + 1, np.int32)
     ranks[used] = np.arange(len(used))
-    return pa.array([texts[code] for code in used.tolist()], pa.string()).take(pa.array(ranks[codes]))
+    return from_strings([texts[code] for code in used.tolist()]).take(from_numpy(ranks[codes]))
 
 
 def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":
@@ -176,18 +177,18 @@ def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) ->
         if text is not None:
             ranks[code] = distinct.setdefault(text, len(distinct))
     indices = ranks[codes]
-    return pa.DictionaryArray.from_arrays(pa.array(indices, mask=indices < 0), pa.array(list(distinct), pa.string()))
+    return pa.DictionaryArray.from_arrays(from_numpy(indices, nulls=indices < 0), from_strings(list(distinct)))
 
 
 def _read_counts(path: Path, wanted: tuple[str, ...] = PLACES) -> IntervalCounts:
     with pq.ParquetFile(path) as file:
         column_names = [place for place in _list_count_columns(file) if place in wanted]
         read = file.read(columns=["series", *(COLUMN_OF[place] for place in column_names)], use_threads=False)
-    series = read["series"].to_numpy()
+    series = to_numpy(read["series"])
     size = int(series[-1]) + 1 if len(series) else 0
     counts = IntervalCounts()
     for place in column_names:
-        counts.add(place, series, read[COLUMN_OF[place]].to_numpy(), size)
+        counts.add(place, series, to_numpy(read[COLUMN_OF[place]]), size)
     return counts
 
 

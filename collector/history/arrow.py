@@ -9,7 +9,6 @@ rows into groups, either by table or by zone and endpoint.
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 import pyarrow as pa
@@ -17,6 +16,7 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS
+from collector.ledger.arrow_arrays import from_numpy, from_strings, split_dictionary_column, to_numpy
 from collector.ledger.columns import COLUMNS, EXCLUDED, RECUSED, Table, regroup
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 from fivenines_core.wire.observation import Vantage
@@ -129,13 +129,8 @@ class DimensionCodes:
     def column(self, name: str, codes: Ints) -> pa.Array:
         """Convert codes to a dictionary-encoded string column; None becomes null."""
         values = [None if value is None else str(value) for value in self._values[name]]
-        if None in values:
-            null_code = values.index(None)
-            indices = pa.array(codes.astype(np.int32), mask=codes == null_code)
-            values[null_code] = ""
-        else:
-            indices = pa.array(codes.astype(np.int32))
-        return pa.DictionaryArray.from_arrays(indices, pa.array(values, pa.string()))
+        indices = from_numpy(codes.astype(np.int32), nulls=codes == values.index(None) if None in values else None)
+        return pa.DictionaryArray.from_arrays(indices, from_strings([value or "" for value in values]))
 
 
 def build_interval_tables(
@@ -177,7 +172,7 @@ def build_rollup_table(dimensions: DimensionCodes, ledger: str, kind: str, slice
         for name in ROLLUPS[kind]
         if name != "at_node"
     }
-    arrays["at_node"] = pa.array(dimensions.at_node(kind)[group_numbers])
+    arrays["at_node"] = from_numpy(dimensions.at_node(kind)[group_numbers])
     return _assemble_table(arrays, ledger, rows, OUTCOME_COLUMNS)
 
 
@@ -203,14 +198,14 @@ def _merge_slices(slices: Sequence[IntervalSlice], ranks: Ints) -> _SortedRows:
 
 def _assemble_table(arrays: dict[str, pa.Array], ledger: str, rows: _SortedRows, counts: Sequence[str]) -> pa.Table:
     flags = rows.table[1]
-    arrays["start"] = pa.array((rows.starts * 1000).astype("datetime64[ms]"), pa.timestamp("ms", "UTC"))
-    arrays["version"] = pa.array(rows.versions.astype(np.int32))
-    arrays["recused"] = pa.array((flags & RECUSED) > 0)
-    arrays["excluded"] = pa.array((flags & EXCLUDED) > 0)
+    arrays["start"] = from_numpy(rows.starts * 1000, kind=pa.timestamp("ms", "UTC"))
+    arrays["version"] = from_numpy(rows.versions.astype(np.int32))
+    arrays["recused"] = from_numpy((flags & RECUSED) > 0)
+    arrays["excluded"] = from_numpy((flags & EXCLUDED) > 0)
     for index, name in enumerate(counts):
-        arrays[name] = pa.array(rows.table[2 + index])
-    source = pa.array(np.zeros(len(flags), dtype=np.int32))
-    arrays["ledger"] = pa.DictionaryArray.from_arrays(source, pa.array([ledger], pa.string()))
+        arrays[name] = from_numpy(rows.table[2 + index])
+    source = from_numpy(np.zeros(len(flags), dtype=np.int32))
+    arrays["ledger"] = pa.DictionaryArray.from_arrays(source, from_strings([ledger]))
     return pa.table(arrays)
 
 
@@ -235,53 +230,24 @@ def _shrink_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedAr
 def sum_count_columns(table: pa.Table) -> dict[str, int]:
     """Return the sum of each count column."""
     names = [name for name in COUNT_COLUMNS if name in table.column_names]
-    return {name: int(table[name].to_numpy().sum(dtype=np.int64)) if table.num_rows else 0 for name in names}
-
-
-def to_numpy(column: pa.ChunkedArray | pa.Array) -> NDArray[Any]:
-    """Return a numeric or boolean column without nulls as a numpy array, read straight from its buffer.
-
-    pyarrow's own ``to_numpy`` imports pandas on its first call, which would delay the first query by half a second.
-    """
-    array = _combine_chunks(column)
-    data = array.buffers()[1]
-    if pa.types.is_boolean(array.type):
-        return _unpack_bits(data, array)
-    dtype = np.dtype(np.int64 if pa.types.is_timestamp(array.type) else str(array.type))
-    return (
-        np.frombuffer(data, dtype, count=len(array), offset=array.offset * dtype.itemsize)
-        if len(array)
-        else np.zeros(0, dtype)
-    )
-
-
-def split_dictionary_column(column: pa.ChunkedArray) -> tuple[Ints, list[str]]:
-    """Return a dictionary column's codes and values; null gets the code after the last value."""
-    array = _combine_chunks(column)
-    values: list[str] = array.dictionary.to_pylist()
-    indices = array.indices
-    codes = to_numpy(indices).astype(np.int64)
-    if indices.null_count:
-        codes[~_unpack_bits(indices.buffers()[0], indices)] = len(values)
-    return codes, values
+    return {name: int(to_numpy(table[name]).sum(dtype=np.int64)) if table.num_rows else 0 for name in names}
 
 
 def filter_rows(table: pa.Table, rows: NDArray[np.bool_]) -> pa.Table:
     """Return the rows that a boolean mask selects."""
-    indices = np.flatnonzero(rows).astype(np.int64)
-    return table.take(pa.Array.from_buffers(pa.int64(), len(indices), [None, pa.py_buffer(indices)]))
+    return table.take(from_numpy(np.flatnonzero(rows)))
 
 
-def _combine_chunks(column: pa.ChunkedArray | pa.Array) -> pa.Array:
-    array = column.combine_chunks() if isinstance(column, pa.ChunkedArray) else column
-    return array.chunk(0) if isinstance(array, pa.ChunkedArray) else array
-
-
-def _unpack_bits(data: Any, array: pa.Array) -> NDArray[np.bool_]:
-    if not len(array):
-        return np.zeros(0, np.bool_)
-    bits = np.unpackbits(np.frombuffer(data, np.uint8), bitorder="little")
-    return bits[array.offset : array.offset + len(array)].astype(np.bool_)
+def add_place_columns(table: pa.Table, zone: str) -> pa.Table:
+    """Add to one zone's per-series rows the two columns that only roll-ups store: ``zone`` and ``at_node``."""
+    (nodes, node_names), (vantages, vantage_names) = (
+        split_dictionary_column(table[name]) for name in ("node", "vantage")
+    )
+    is_server = np.array([name == Vantage.SERVER for name in vantage_names])[vantages]
+    zones = pa.DictionaryArray.from_arrays(from_numpy(np.zeros(table.num_rows, np.int32)), from_strings([zone]))
+    return table.append_column("zone", zones).append_column(
+        "at_node", from_numpy(is_server & (nodes < len(node_names)))
+    )
 
 
 def read_starts(table: pa.Table) -> Ints:
@@ -305,10 +271,8 @@ def to_ledger_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table
                 series = msgspec.convert({**dict(zip(DIMENSIONS, values, strict=True)), "zone": zone}, Series)
                 seen[values] = index_by_series.setdefault(series, len(index_by_series))
             ids[index] = seen[values]
-        flags = (
-            zone_table["recused"].to_numpy().astype(np.int64) * RECUSED + zone_table["excluded"].to_numpy() * EXCLUDED
-        )
-        pieces.append(np.array([ids, flags, *(zone_table[name].to_numpy() for name in COUNT_COLUMNS)], dtype=np.int64))
+        flags = to_numpy(zone_table["recused"]).astype(np.int64) * RECUSED + to_numpy(zone_table["excluded"]) * EXCLUDED
+        pieces.append(np.array([ids, flags, *(to_numpy(zone_table[name]) for name in COUNT_COLUMNS)], dtype=np.int64))
     table = np.concatenate(pieces, axis=1) if pieces else np.zeros((COLUMNS, 0), dtype=np.int64)
     return list(index_by_series), table
 
@@ -317,14 +281,11 @@ def argsort_rows(table: pa.Table, names: Sequence[str]) -> Ints:
     """Return the indices that sort a table by the columns ``names``, with strings alphabetical and null first."""
     keys: list[NDArray[np.int64]] = []
     for name in names:
-        column = table[name].combine_chunks()
-        if pa.types.is_dictionary(column.type):
-            texts = column.dictionary.to_pylist()
-            ranks = np.empty(len(texts) + 1, dtype=np.int64)
+        if pa.types.is_dictionary(table[name].type):
+            codes, texts = split_dictionary_column(table[name])
+            ranks = np.zeros(len(texts) + 1, dtype=np.int64)
             ranks[np.argsort(np.array(texts or [""]))[: len(texts)]] = np.arange(1, len(texts) + 1)
-            ranks[-1] = 0
-            codes = column.indices.fill_null(len(texts)).to_numpy(zero_copy_only=False)
             keys.append(ranks[codes])
         else:
-            keys.append(column.cast(pa.int64()).to_numpy(zero_copy_only=False))
+            keys.append(to_numpy(table[name]).astype(np.int64))
     return np.lexsort(keys[::-1])

@@ -44,8 +44,12 @@ ROLLUPS: dict[str, tuple[str, ...]] = {
     "cells": ("zone", "endpoint", "vantage", "level", "operation", "at_node"),
 }
 """The roll-ups and their dimensions, in sort order. ``at_node`` marks requests counted again at a storage node."""
-SUMMED = {**ROLLUPS, "latency": ("table", "vantage", "level", "operation")}
-"""The kinds of totals and their dimensions. Latency totals come from the per-series rows: no roll-up has latencies."""
+SUMMED = {
+    **ROLLUPS,
+    "checks": ("table", *ROLLUPS["cells"]),
+    "latency": ("table", "vantage", "level", "operation"),
+}
+"""The kinds of totals and their dimensions. Those without a roll-up are summed from the per-series rows."""
 
 
 def format_date(at: int) -> str:

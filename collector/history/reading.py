@@ -30,6 +30,7 @@ from collector.history.manifest import HistoryUnavailable, Manifest, ManifestErr
 from collector.history.plan import ManifestCatalog, PlannedRead
 from collector.history.store import HistoryStore
 from collector.history.sums import split_by_subject, table_to_totals
+from collector.ledger.arrow_arrays import from_numpy, split_dictionary_column, to_numpy
 from collector.ledger.availability import PartialCounts, compute_partial_counts
 from collector.ledger.columns import Table
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -225,11 +226,7 @@ class History:
             for ledger in (self.catalog.ledgers() if ledgers is None else ledgers)
             for read in self.catalog.plan_rollups(ledger, interval_of(start), end, version, leave)
         ]
-        return (
-            self._sum_latencies(reads, where or {})
-            if kind == "latency"
-            else self._sum_rollups(kind, reads, where or {})
-        )
+        return (self._sum_rollups if kind in ROLLUPS else self._sum_series)(kind, reads, where or {})
 
     def read_partial_counts(
         self,
@@ -265,19 +262,24 @@ class History:
             return Totals.empty(kind)
         return merge_totals([table_to_totals(kind, pa.concat_tables(non_empty).unify_dictionaries())])
 
-    def _sum_latencies(self, reads: Iterable[PlannedRead], where: Mapping[str, str]) -> Totals:
-        """Sum latencies from the per-series files, because no roll-up has them.
+    def _sum_series(self, kind: str, reads: Sequence[PlannedRead], where: Mapping[str, str]) -> Totals:
+        """Sum the per-series files, for the kinds of totals that have no roll-up.
 
         These files are large, so each is reduced to its sums as soon as it has been read.
         """
+        by_place = "zone" in layout.SUMMED[kind]
+        columns = [name for name in _COLUMNS[kind] if name not in ("zone", "at_node")] + ["node"] * by_place
 
         def sum_file(job: tuple[str, PlannedRead]) -> Totals:
-            table = self._read(job[0], _COLUMNS["latency"], where, job[1])
-            return merge_totals([table_to_totals("latency", table)]) if table.num_rows else Totals.empty("latency")
+            table = self._read(job[0], columns, where, job[1])
+            if not table.num_rows:
+                return Totals.empty(kind)
+            table = arrow.add_place_columns(table, layout.parse_zone(job[0])) if by_place else table
+            return merge_totals([table_to_totals(kind, table)])
 
         hours = [hour for read in reads for hour in self.catalog.plan_hours(read.manifest.ledger, read.wanted)]
         jobs = [(file.path, read) for read in hours for file in read.manifest.files_of_kind("intervals")]
-        return merge_totals([Totals.empty("latency"), *self._readers.map(sum_file, jobs)])
+        return merge_totals([Totals.empty(kind), *self._readers.map(sum_file, jobs)])
 
     def build_day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:
         """Combine the newest versions of a day from its hourly roll-ups, sorted for writing."""
@@ -289,7 +291,7 @@ class History:
                 self._read(part.path, None, {}, read) for read in reads for part in read.manifest.files_of_kind(kind)
             ]
             combined = pa.concat_tables(tables).unify_dictionaries().combine_chunks()
-            by_kind[kind] = combined.take(arrow.argsort_rows(combined, (*by, "start", "version")))
+            by_kind[kind] = combined.take(from_numpy(arrow.argsort_rows(combined, (*by, "start", "version"))))
         return by_kind
 
     def _read(
@@ -304,7 +306,7 @@ class History:
                 groups, columns=names, use_threads=False
             )
         for name, value in where.items():
-            codes, values = arrow.split_dictionary_column(table[name])
+            codes, values = split_dictionary_column(table[name])
             table = arrow.filter_rows(table, codes == (values.index(value) if value in values else -1))
         if not planned_read.whole and table.num_rows:
             table = arrow.filter_rows(table, _mask_wanted_rows(table, planned_read))
@@ -317,5 +319,5 @@ def _mask_wanted_rows(table: pa.Table, planned_read: PlannedRead) -> NDArray[np.
     versions = np.array([planned_read.wanted[start] for start in starts.tolist()], dtype=np.int64)
     row_starts = arrow.read_starts(table)
     index = np.minimum(np.searchsorted(starts, row_starts), len(starts) - 1)
-    mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == arrow.to_numpy(table["version"]))
+    mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == to_numpy(table["version"]))
     return mask

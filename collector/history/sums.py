@@ -12,8 +12,9 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from collector.history.arrow import read_starts, split_dictionary_column, to_numpy
+from collector.history.arrow import read_starts
 from collector.history.layout import SUMMED, subject_key
+from collector.ledger.arrow_arrays import split_dictionary_column, to_numpy
 from collector.ledger.availability import PartialCounts, compute_partial_counts
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 

@@ -1,8 +1,8 @@
 """Group the ledger's series for a totals query, and build the query's result (pure).
 
 The ledger stores counts by series, a combination of many dimensions. A totals query sums them into coarser groups. Its
-``kind`` is ``tables`` (outcomes by table), ``cells`` (outcomes by zone and endpoint) or ``latency`` (latency buckets by
-table).
+``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three) or ``latency``
+(latency buckets by table).
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of
+from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, sum_groups
 
 
 class TotalGrouping:
@@ -49,24 +49,38 @@ class TotalGrouping:
         ids: list[int] = (np.flatnonzero(np.array(matches)[self.codes()[1:]]) + 1).tolist()
         return ids
 
-    def build_totals(self, summed: Sequence[tuple[int, int, Table]], where: Mapping[str, str]) -> Totals:
-        """Build totals from each interval's ``(start, version, table by group)``, for the keys that match ``where``."""
-        tables = [(start, version, table) for start, version, table in summed if table.shape[1]]
-        if not tables:
-            return Totals.empty(self._kind)
-        combined = np.concatenate([table for _, _, table in tables], axis=1)
-        row_counts = [table.shape[1] for _, _, table in tables]
-        starts = np.repeat(np.array([start for start, _, _ in tables], dtype=np.int64), row_counts)
-        versions = np.repeat(np.array([version for _, version, _ in tables], dtype=np.int64), row_counts)
-        distinct, key = np.unique(combined[0] * FLAGS + combined[1], return_inverse=True)
+    def sum_intervals(self, intervals: Sequence[tuple[int, int, Table]]) -> Table:
+        """Sum each interval's ``(start, version, table by series)`` by group.
+
+        The result's columns are the start, the version, ``group * FLAGS + flags``, and the counts of this kind.
+        """
+        first = 2 + (len(OUTCOMES) if self._kind == "latency" else 0)
+        tables = [table for _, _, table in intervals]
+        series, flags = np.concatenate([table[:2] for table in tables], axis=1)
+        sums = np.empty((3 + len(KINDS[self._kind]), len(series)), dtype=np.int64)
+        sums[:2] = np.repeat(
+            np.array([interval[:2] for interval in intervals]).T, [table.shape[1] for table in tables], axis=1
+        )
+        sums[2] = self.codes()[series] * FLAGS + flags
+        np.concatenate([table[first : first + len(sums) - 3] for table in tables], axis=1, out=sums[3:])
+        row_keys = sums[0] * (len(self._group_numbers) * FLAGS) + sums[2]
+        sorted_keys = np.sort(row_keys, kind="stable")
+        firsts = np.flatnonzero(np.diff(sorted_keys, prepend=-1))
+        if len(firsts) == len(row_keys):  # each group has one series
+            return sums
+        order = np.argsort(row_keys, kind="stable")
+        return np.concatenate([sums[:3, order[firsts]], sum_groups(sums[3:], order, firsts)])
+
+    def build_totals(self, summed: Sequence[Table], where: Mapping[str, str]) -> Totals:
+        """Build totals from results of :meth:`sum_intervals`, for the keys that match ``where``."""
+        combined = summed[0] if len(summed) == 1 else np.concatenate(summed, axis=1)
+        is_used = np.bincount(combined[2]) > 0
         unflagged_keys = list(self._group_numbers)
         keys = tuple(
             replace(unflagged_keys[number // FLAGS], recused=bool(number & RECUSED), excluded=bool(number & EXCLUDED))
-            for number in distinct.tolist()
+            for number in np.flatnonzero(is_used).tolist()
         )
-        first = 2 + (len(OUTCOMES) if self._kind == "latency" else 0)
-        counts = combined[first : first + len(KINDS[self._kind])]
-        totals = Totals(self._kind, keys, key.astype(np.int64), starts, versions, counts)
+        totals = Totals(self._kind, keys, (np.cumsum(is_used) - 1)[combined[2]], combined[0], combined[1], combined[3:])
         if not where:
             return totals
         matches = [all(getattr(total_key, name) == value for name, value in where.items()) for total_key in keys]

@@ -11,7 +11,7 @@ import asyncio
 import sqlite3
 import threading
 import zlib
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -30,6 +30,7 @@ from collector.ledger.file import database_path, read_ledger_name, read_series
 from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
+from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
 from fivenines_core.wire.counts import counts_of, latency_of
@@ -46,6 +47,9 @@ HISTORY_THREADS = 3
 """The number of concurrent history queries."""
 CACHED_SUMS_MAX = 600
 """The number of sealed intervals whose sums are cached: two days for one kind of totals, or one day for two kinds."""
+SMALL_SUMMARY_BYTES = 8 * 1024
+"""A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
+BATCH_ROWS = 32_768
 FEED_BYTES_MAX = 4 * 1024 * 1024
 SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
@@ -59,7 +63,7 @@ class LedgerReader:
     def __init__(self, folder: Path, history: "History | None" = None) -> None:
         self._path = database_path(folder)
         self._history = history
-        self._sum_cache: dict[tuple[str, int, int], tuple[int, Table]] = {}
+        self._sum_cache: dict[tuple[str, int, int], Table] = {}
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
         self._thread_local = threading.local()
         self._connections: list[sqlite3.Connection] = []
@@ -149,11 +153,7 @@ class LedgerReader:
 
     def _get_connection(self) -> sqlite3.Connection:
         if not hasattr(self._thread_local, "connection"):
-            uri = f"{self._path.absolute().as_uri()}?mode=ro"
-            self._thread_local.connection = sqlite3.connect(
-                uri, uri=True, isolation_level=None, check_same_thread=False
-            )
-            self._thread_local.connection.execute("PRAGMA busy_timeout = 5000")
+            self._thread_local.connection = connect_read_only(self._path)
             self._connections.append(self._thread_local.connection)
         connection: sqlite3.Connection = self._thread_local.connection
         return connection
@@ -288,23 +288,21 @@ class LedgerReader:
 
         The caller reads all other intervals from the history.
         """
-        local_versions = dict(
-            database.execute(_NEWEST, (first, end, 2**31 if max_version is None else max_version)).fetchall()
-        )
+        local_versions = dict.fromkeys(_list_local_starts(database, first, end), 0)
+        local_versions.update(database.execute(_NEWEST, (first, end, 2**31 if max_version is None else max_version)))
         ledger = read_ledger_name(database)
         history = self._load_history(database, first, end)
-        catalog = None if history is None else history.catalog
-        local_starts = [
-            s
-            for s, version in local_versions.items()
-            if catalog is None or catalog.newest_version(ledger, s, max_version) < version
-        ]
-        local_starts += [
-            s
-            for s in _list_local_starts(database, first, end)
-            if s not in local_versions and (catalog is None or not catalog.newest_version(ledger, s))
-        ]
-        return ledger, frozenset(local_starts), self._sum_intervals(database, kind, local_starts, max_version, where)
+        if history is not None:
+            local_versions = {
+                s: version
+                for s, version in local_versions.items()
+                if history.catalog.newest_version(ledger, s, max_version if version else None) < max(1, version)
+            }
+        return (
+            ledger,
+            frozenset(local_versions),
+            self._sum_intervals(database, kind, local_versions, max_version, where),
+        )
 
     def _load_history(self, database: sqlite3.Connection, first: float, end: float) -> "History | None":
         """Return the history with its manifests loaded; raises :class:`HistoryUnavailable` if needed but unreadable."""
@@ -320,25 +318,30 @@ class LedgerReader:
         self,
         database: sqlite3.Connection,
         kind: str,
-        starts: list[int],
+        versions: Mapping[int, int],
         max_version: int | None,
         where: Mapping[str, str],
     ) -> Totals:
-        """Return the totals of intervals in the file; sealed intervals are summed once and then cached."""
-        grouping = self._total_groupings[kind]
-        if starts:
-            self._series.update(read_series(database, after=len(self._series)))
-            grouping.update(self._series)
-        series_ids = grouping.find_series_ids(where) if where and starts else None
-        summed = []
-        for start in sorted(starts):
-            version, table = self._sum_interval(database, kind, start, max_version, series_ids)
-            summed.append((start, version, table))
-        return grouping.build_totals(summed, where)
+        """Return the totals of intervals in the file. ``versions`` has the sealed version of each, or 0.
+
+        Small sealed intervals are summed many at a time. Large ones are summed one by one, and then cached.
+        """
+        if not versions:
+            return Totals.empty(kind)
+        grouping, batches, remaining = self._total_groupings[kind], [], set(versions)
+        # Every series of these versions is stored by now.
+        self._series.update(read_series(database, after=len(self._series)))
+        grouping.update(self._series)
+        for batch in _read_small_summaries(database, versions):
+            batches.append(grouping.sum_intervals(batch))
+            remaining.difference_update(start for start, _, _ in batch)
+        series_ids = grouping.find_series_ids(where) if where and remaining else None
+        batches += [self._sum_interval(database, kind, start, max_version, series_ids) for start in sorted(remaining)]
+        return grouping.build_totals(batches, where)
 
     def _sum_interval(
         self, database: sqlite3.Connection, kind: str, start: int, max_version: int | None, only: Sequence[int] | None
-    ) -> tuple[int, Table]:
+    ) -> Table:
         """Sum one interval by the groups of ``kind``. If it is not sealed yet, ``only`` limits the series read."""
         newest = database.execute(_NEWEST, (start, start + 1, 2**31 if max_version is None else max_version)).fetchone()
         key = (kind, start, newest[1] if newest else 0)
@@ -346,7 +349,7 @@ class LedgerReader:
             return self._sum_cache[key]
         version, table = self._read_with_exclusions(database, start, max_version, summary=True, only=only)
         self._total_groupings[kind].update(self._series)
-        summed = (version, columns.regroup(table, self._total_groupings[kind].codes()))
+        summed = self._total_groupings[kind].sum_intervals([(start, version, table)])
         if version:
             if len(self._sum_cache) >= CACHED_SUMS_MAX:
                 self._sum_cache.pop(next(iter(self._sum_cache)))
@@ -401,6 +404,26 @@ def _list_local_starts(database: sqlite3.Connection, first: int, end: float) -> 
         " SELECT start FROM sealed WHERE start >= ?1 AND start < ?2 UNION SELECT start FROM open WHERE start < ?2 ORDER BY 1"
     )
     return [start for (start,) in database.execute(query, (first, end))]
+
+
+def _read_small_summaries(
+    database: sqlite3.Connection, versions: Mapping[int, int]
+) -> Iterator[list[tuple[int, int, Table]]]:
+    """Yield the start, version and table of those sealed versions whose summary is small, in batches."""
+    query = (
+        "SELECT start, version, summary FROM sealed WHERE start BETWEEN ? AND ? AND length(summary) <= ? ORDER BY start"
+    )
+    batch, rows = [], 0
+    for start, version, summary in database.execute(query, (min(versions), max(versions), SMALL_SUMMARY_BYTES)):
+        if versions.get(start) == version:
+            table = columns.unpack_table(summary)
+            batch.append((start, version, table))
+            rows += table.shape[1]
+        if rows >= BATCH_ROWS:
+            yield batch
+            batch, rows = [], 0
+    if batch:
+        yield batch
 
 
 def _read_columns(

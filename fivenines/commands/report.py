@@ -114,7 +114,7 @@ async def _send(settings: Config, content: Report) -> bool:
 
 def _no_results_message(last: Period, current: Period) -> str:
     return (
-        f"fivenines report: the last complete week, {last}, has no results: nobody looked.\n"
+        f"fivenines report: the last complete week, {last}, has no results.\n"
         f"The running week so far: fivenines report --week {current.name}\n"
         "(five-minute intervals are in it as soon as they are over, and final 10 to 15 minutes later)"
     )

@@ -1,7 +1,7 @@
 """Sums of request counts per five-minute interval, held in numpy arrays, from which reports are computed (pure).
 
-There are three *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` sums outcomes by zone and endpoint, and
-``latency`` sums the latency histograms of successes by table.
+There are four *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` by zone and endpoint, and ``checks`` by
+all three. ``latency`` sums the latency histograms of successes by table.
 
 A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
 in which each column is base64 of deflated little-endian 64-bit integers.
@@ -21,7 +21,7 @@ from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 
-KINDS = {"tables": OUTCOME_COLUMNS, "cells": OUTCOME_COLUMNS, "latency": LATENCY_COLUMNS}
+KINDS = {"tables": OUTCOME_COLUMNS, "cells": OUTCOME_COLUMNS, "checks": OUTCOME_COLUMNS, "latency": LATENCY_COLUMNS}
 """The column names of each kind of totals."""
 
 Ints = NDArray[np.int64]
@@ -52,8 +52,8 @@ def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool =
         vantage=series.vantage,
         level=series.level,
         operation=series.operation,
-        zone=series.zone if kind == "cells" else None,
-        endpoint=series.endpoint if kind == "cells" else None,
+        zone=series.zone if kind in ("cells", "checks") else None,
+        endpoint=series.endpoint if kind in ("cells", "checks") else None,
         table=None if kind == "cells" else series.table,
         at_node=kind != "latency" and series.vantage is Vantage.SERVER and series.node is not None,
         recused=recused,

@@ -2,14 +2,16 @@
 
 import shutil
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from cfa.config.slow import SlowObjective
-from cfa.incidents.incident import Incident, IncidentEvidence, RecoveryEvidence, TimelineEntry
+from cfa.incidents.incident import AffectedService, FailureExample, Incident, IncidentEvidence, TimelineEntry
 from cfa.reports.build import ReportTerms, build_report
 from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.page import render
 from cfa.reports.period import Period
+from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
@@ -55,9 +57,36 @@ def rows(service: str) -> Iterator[IntervalRow]:
             yield IntervalRow(series=series, start=start, version=1, counts=counts, latency=latency)
 
 
-def outage(began: int, seconds: int, failures: int, summary: str, note: str, **scope: str) -> Incident:
-    """A page that was closed 40 s after its last failure."""
-    noted = TimelineEntry(at=began + 60, event="noted", severity="page", reason="note", by="on-call", note=note)
+def outage(
+    began: int, seconds: int, failures: int, note: str, status: int = 500, *, asked: str = "GET /health", **scope: str
+) -> Incident:
+    """A page that was acknowledged within a few minutes if it lasted, and closed 40 s after its last failure."""
+    service, paged_at = scope["service"], began + 2.4 * seconds / failures
+    events = {"paged": paged_at, "acknowledged": began + seconds / 4, "noted": began + seconds / 2}
+    timeline = [TimelineEntry(at=time, event=event, severity="page", reason=event) for event, time in events.items()]
+    burned = failures / ((1 - OBJECTIVES.get(service, 0.999)) * 30 * 86400)
+    method, path = asked.split()
+    example = FailureExample(
+        at=began,
+        host="canary",
+        reason="unexpected_status",
+        endpoint=service,
+        operation="check",
+        status=status,
+        asked=f"{method} https://{service}.example{path}",
+    )
+    own = AffectedService(
+        service=service,
+        state="recovered",
+        scope=scope,
+        checks=(service,),
+        summary=f"HTTP {status} on {asked}",
+        since=began,
+        until=began + seconds,
+        budget_burned=burned,
+        reason=example.reason,
+        status=status,
+    )
     return Incident(
         id=f"i-{began}",
         state="closed",
@@ -67,32 +96,52 @@ def outage(began: int, seconds: int, failures: int, summary: str, note: str, **s
         side="client",
         opened_at=began + 2,
         first_failure_at=began,
-        paged_at=began + 2.4 * seconds / failures,
+        paged_at=paged_at,
         closed_at=began + seconds + 40,
+        closed_reason="recovered",
         reason="failing",
-        summary=f"{summary}, {100 * failures // seconds} % since 12:00:00; {failures} of {seconds} attempts",
-        evidence=IncidentEvidence(failures=failures, attempts=seconds),
-        recovery=RecoveryEvidence(last_failure_at=began + seconds, quiet_seconds=40, successes=40),
-        timeline=(noted,),
+        summary="",
+        evidence=IncidentEvidence(failures=failures, attempts=seconds, budget_burned=burned),
+        reasons={example.reason: failures},
+        examples=(example,),
+        affected=(own,),
+        timeline=(*timeline[:2], replace(timeline[2], by="on-call", note=note)),
     )
 
 
 INCIDENTS = (
-    outage(at(1, 14, 40), 720, 240, "shop, az1 (10.0.1.5): HTTP 500 on POST /orders", "The database's disk was full.", service="shop", zone="az1"),
-    outage(at(3, 8, 40), 120, 24, "shop: no answer in time on GET /health", "Release 2.14.0, rolled back.", service="shop"),
-    outage(at(4, 18), 510, 510, "payments: certificate expired", "Renewal is automatic now.", service="payments"),
-)  # fmt: skip
+    outage(at(-19, 3), 150, 150, "", service="shop"),
+    outage(at(-5, 9), 280, 280, "", service="shop"),
+    outage(at(1, 14, 40), 720, 240, "The database's disk was full.", asked="POST /orders", service="shop", zone="az1"),
+    outage(at(3, 8, 40), 40, 24, "Release 2.14.0, rolled back.", 503, service="shop"),
+    outage(at(4, 18), 510, 510, "Renewal is automatic now.", 502, service="payments"),
+)
 
 
 def sample(*services: str) -> Report:
     """The report of these services."""
-    terms = ReportTerms(region="local", objective=0.9999, tables=OBJECTIVES, slow={"shop": SlowObjective(limit_ms=500)})
-    incidents = [ReportedIncident.of(one) for one in INCIDENTS if one.scope["service"] in services]
+    check = MonitoredCheck(id="check", interval_seconds=1, timeout_seconds=1)
+    inventory = Inventory(
+        {
+            name: MonitoredService(
+                name=name, objective=OBJECTIVES[name], checks={name: check}, page_after_seconds=2, probes_per_second=1
+            )
+            for name in services
+        }
+    )
+    terms = ReportTerms(
+        region="local",
+        objective=0.9999,
+        tables=OBJECTIVES,
+        slow={"shop": SlowObjective(limit_ms=500)},
+        inventory=inventory,
+    )
+    incidents = [ReportedIncident.of(one, inventory) for one in INCIDENTS if one.scope["service"] in services]
     return build_report(terms, WEEK, [row for name in services for row in rows(name)], (), incidents, now=at(7, 8))
 
 
 def draw(path: Path) -> None:
-    """The shop's page, without the annex, as a PNG."""
+    """The shop's page and trends, without the annex, as a PNG."""
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as playwright:

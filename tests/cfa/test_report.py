@@ -194,7 +194,7 @@ def rich_report() -> Report:
         at=WEEK.start + 9000.0,
         state="closed",
         closed_at=WEEK.start + 9070.0,
-        summary="<script>alert(1)</script> & more",
+        scope={"zone": "<script>alert(1)</script> & more"},
     )
     return build_report(TERMS, WEEK, rows, [_hole(WEEK.start, 7)], [ReportedIncident.of(told)], now=NOW)
 
@@ -226,7 +226,7 @@ def test_the_page_is_self_contained_and_escapes_what_it_is_told() -> None:
     for view in ("sla", "requests", "customer"):
         assert availability(figure(report, "canary", view).ratio) in page
     assert report.provenance.digest in page
-    assert page.count("<svg") == 3
+    assert page.count('<svg class="strip"') == 3
     assert len(page) < 400_000
 
 
@@ -241,7 +241,7 @@ def test_an_unwatched_week_does_not_boast() -> None:
 def test_a_report_of_the_first_minutes_says_when_there_will_be_more() -> None:
     """Only whole intervals count; that there are none yet is no outage of the measuring."""
     page = render(build_report(TERMS, WEEK, [], now=WEEK.start + 3_599.0))
-    assert re.search(r"Nothing was observed until \S+ 00:55:00 UTC", page)
+    assert re.search(r"Nothing was observed until \S+ 00:55:00 \(UTC", page)
     assert "fivenines status" in page
 
 
@@ -259,8 +259,10 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
             "-incidents.csv",
             "-intervals.csv",
             "-latency.csv",
+            "-outages.csv",
             "-provenance.json",
             "-totals.csv",
+            "-weeks.csv",
             ".html",
             ".json",
         )
@@ -279,10 +281,10 @@ def test_percentages_are_rounded_down() -> None:
     assert availability(0.99999999) == "99.99999 %"
     assert (availability(1.0), availability(None), availability(0.9999)) == ("100 %", "–", "99.99000 %")
     assert [duration(s) for s in (0.25, 58, 250, 7380, None)] == [
-        "0.2 s",
+        "0 s",
         "58 s",
         "4 min 10 s",
-        "2 h 03 min",
+        "2 h 3 min",
         "still open",
     ]
 
@@ -309,7 +311,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
             paths = write_report(await fetch_report(api, "2026-W46"), ("csv", "html", "json"), tmp_path / "out")
             with pytest.raises(ValueError, match="2026-W47"):
                 await fetch_report(api, "46")
-    assert len(paths) == 10
+    assert len(paths) == 12
     report = msgspec.json.decode((tmp_path / "out" / "fivenines-2026-W46.json").read_bytes(), type=Report)
     assert (figure(report, "canary", "sla").n, figure(report, "server", "sla").n) == (100, 5)
     assert report.coverage[0].unobserved == 3
@@ -320,18 +322,20 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
 
 def test_an_open_page_burns_until_now() -> None:
     """It has no end yet, and is not over."""
-    page = render(build_report(TERMS, WEEK, [], (), [ReportedIncident.of(incident(at=NOW - 58.5))], now=NOW))
-    assert "pages burned for 1 min in all" in page
+    page = render(build_report(TERMS, WEEK, [], (), [ReportedIncident.of(incident(at=WEEK.end - 58.5))], now=WEEK.end))
+    assert "the outages that paged lasted 1 min in all" in page
 
 
 def test_pages_that_burn_at_the_same_time_burn_once() -> None:
     """What they have in common is counted once, what is between them not at all."""
     spans = ((0.0, 20.0), (5.0, 15.0), (10.0, 30.0), (100.0, 130.0))
     pages = [
-        ReportedIncident.of(incident(str(n), NOW - 198.5 + began, state="closed", closed_at=NOW - 200 + over))
+        ReportedIncident.of(incident(str(n), WEEK.end - 198.5 + began, state="closed", closed_at=WEEK.end - 200 + over))
         for n, (began, over) in enumerate(spans)
     ]
-    assert "4 incidents; pages burned for 1 min in all" in render(build_report(TERMS, WEEK, [], (), pages, now=NOW))
+    assert "4 incidents; the outages that paged lasted 1 min in all" in render(
+        build_report(TERMS, WEEK, [], (), pages, now=NOW)
+    )
 
 
 @pytest.mark.slow

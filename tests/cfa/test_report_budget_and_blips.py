@@ -6,7 +6,7 @@ import pytest
 
 from cfa.incidents.incident import Incident
 from cfa.reports.build import ReportTerms, build_report
-from cfa.reports.layout import build_headlines, describe_failures, paged_seconds, without_off_time
+from cfa.reports.layout import build_headlines, describe_failures, off_seconds, paged_seconds
 from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.page import render, render_mail_body
 from fivenines_core.model.inventory import Inventory, MonitoredService
@@ -39,28 +39,28 @@ def test_a_service_without_planned_probes_keeps_the_budget_of_its_requests() -> 
 
 def test_a_blip_is_listed_by_its_title_and_is_not_an_incident() -> None:
     blip = replace(
-        outage(at(1, 9), 6, 6, "shop: HTTP 502", "", service="shop"),
+        outage(at(1, 9), 6, 6, "", 502, service="shop"),
         severity="watch",
         paged_at=None,
         closed_reason="blip",
-        title="shop: a short restart",
     )
     report = report_of(blip)
     (page,) = build_headlines(report)
-    assert (len(page.blips), page.incidents) == (1, ())
-    assert "shop: a short restart" in render(report)
+    assert (len(page.blips), page.outages) == (1, ())
+    assert "shop: HTTP 502 on GET /health" in render(report)
     assert "1 incident" not in render(report)
     assert "1 outage too short to page" in render_mail_body(report, "")[0]
 
 
 def test_a_grouped_incident_is_on_the_page_of_each_service() -> None:
-    grouped = replace(outage(at(1, 9), 60, 60, "db", "", service="db"), services=("db", "shop"))
-    assert len(build_headlines(report_of(grouped))[0].incidents) == 1
+    grouped = replace(outage(at(1, 9), 60, 60, "", service="db"), services=("db", "shop"))
+    assert len(build_headlines(report_of(grouped))[0].outages) == 1
 
 
 def test_days_on_which_fivenines_was_off_are_not_outage() -> None:
-    report = report_of(outage(at(0, 23), 2 * 86_400 + 7_200, 7_200, "shop: down", "", service="shop"), days=(0, 3))
-    (incident,) = report.incidents
-    assert without_off_time(incident.failing_seconds, incident, report) == 7_200
-    assert paged_seconds(report) == 7_240
+    report = report_of(outage(at(0, 23), 2 * 86_400 + 7_200, 7_200, "", service="shop"), days=(0, 3))
+    (outage_,) = report.outages
+    assert (outage_.duration_seconds, off_seconds(outage_, report)) == (2 * 86_400 + 7_200, 2 * 86_400)
+    assert all(text in render(report) for text in ("2 d 2 h", "2 d without data"))
+    assert paged_seconds(report) == 7_200
     assert "2 h in all" in describe_failures(build_headlines(report)[0], report)

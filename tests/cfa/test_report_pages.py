@@ -40,21 +40,28 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
     report = sample("shop", "payments")
     payments, shop = build_headlines(report)
     assert one_line_summary(report) == "2 services: 1 missed (payments), 1 met"
-    assert describe_failures(shop, report) == "2 incidents, 14 min in all. About 1 in 2,300 requests failed."
-    endless = replace(shop.incidents[0], episodes=((WEEK.start - 9e4, None),))
-    warning = replace(endless, severity="ticket", failures=0)
-    assert describe_failures(replace(shop, incidents=(endless,)), report).startswith("1 incident, 168 h in all.")
-    assert describe_failures(replace(shop, incidents=(warning,)), report).startswith("1 incident. About")
-    assert dict(mail_facts(shop, WEEK)) == {
+    assert describe_failures(shop, report) == "2 incidents, 12 min 40 s in all. About 1 in 2,300 requests failed."
+    incident, outage = shop.outages[0]
+    endless, warning = (
+        replace(outage, began_at=WEEK.start - 9e4, ended_at=None),
+        replace(incident, severity="ticket", failures=0),
+    )
+    assert describe_failures(replace(shop, outages=((incident, endless),)), report).startswith(
+        "1 incident, 7 d in all."
+    )
+    assert describe_failures(replace(shop, outages=((warning, endless),)), report).startswith("1 incident. About")
+    assert dict(mail_facts(shop, report)) == {
         "Error budget of 30 days": "73 % left",  # 694 failures of the 2,590.5 allowed
         "Last four weeks": "99.97 % → 100 % → 99.95 % → 99.95 %",
         "Slowest hour": "Thu 08:00 (99 % within 2,000 ms)",
-        "Nobody watched": "25 min",
+        "Without data": "25 min",
+        "Useless pages": "1 of 4 pages in the last 30 days was for an outage of under 2 min. Setting page_after to 45s"
+        " would have spared it; real outages would page 43 s later than now.",
     }
-    assert [one.notes for one in payments.incidents] == [("Renewal is automatic now. (on-call)",)]
+    assert [one.notes for one, _ in payments.outages] == [("Renewal is automatic now. (on-call)",)]
     assert "POST /orders\n" in render_mail_body(report, "")[0]
     for text in (render(report), *render_mail_body(report, "")):
-        assert all(said in text for said in ("Tue 14:40", "33.3 % of requests, zone az1", "rolled back"))
+        assert all(said in text for said in ("Tue 14:40", "33.3 % of requests failed, in zone az1", "rolled back"))
 
 
 def test_the_subject_admits_what_nobody_watched() -> None:
@@ -115,9 +122,10 @@ def test_the_pdf_has_a_page_a_service_and_keeps_other_scripts(tmp_path: Path) ->
     reader, report = program("pdftotext"), sample("shop", "payments")
     noted = tuple(replace(one, notes=("注文 заказы Ελλάδα",)) for one in report.incidents)
     (pdf,) = write_report(replace(report, incidents=noted), ["pdf"], tmp_path)
-    payments, shop, annex, *_ = subprocess.check_output([reader, pdf, "-"]).decode().split("\f")
+    payments, shop, trends, annex, *_ = subprocess.check_output([reader, pdf, "-"]).decode().split("\f")
     assert "promised 99.95 %: missed" in payments
     assert all(said in shop for said in ("99.95 %", "73 % left", "注文", "заказы", "Ελλάδα"))
+    assert all(said in trends for said in ("Trends", "Time to acknowledge", "Sun"))
     assert annex.startswith("Annex")
 
 

@@ -82,7 +82,7 @@ async def test_a_service_stands_under_its_name_against_its_own_objective(world: 
     assert [one.title for one in build_sections(report)] == [
         "Checks",
         "Parts of services",
-        "Asked from",
+        "Locations",
         "Zones of the servers",
         "Reads and writes",
     ]

@@ -18,6 +18,7 @@ from collector.history.manifest import ManifestError
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.ledger import columns
+from collector.ledger.arrow_arrays import split_dictionary_column
 from collector.ledger.columns import RowKey
 from fivenines_core.wire.counts import CountVector
 from fivenines_core.wire.observation import Outcome, Vantage
@@ -215,7 +216,7 @@ def test_many_names_are_stored_once_and_read_back() -> None:
     data = arrow.encode(pa.table({"table": pa.array(names).dictionary_encode()}), group_rows=100)
     file = pq.ParquetFile(pa.BufferReader(data))
     assert max(len(file.read_row_group(group)["table"].chunk(0).dictionary) for group in range(10)) == 100
-    codes, known = arrow.split_dictionary_column(arrow.filter_rows(file.read(), np.ones(1000, bool))["table"])
+    codes, known = split_dictionary_column(arrow.filter_rows(file.read(), np.ones(1000, bool))["table"])
     assert [[*known, None][code] for code in codes] == names
-    codes, known = arrow.split_dictionary_column(file.read()["table"])
+    codes, known = split_dictionary_column(file.read()["table"])
     assert [[*known, None][code] for code in codes] == names

@@ -1,0 +1,38 @@
+"""Connect to the collectors whose ledgers a report or trends add up (shell)."""
+
+import contextlib
+from collections.abc import AsyncIterator
+
+from cfa.config import CfaConfig
+from cfa.feeds.collector_client import CollectorClient
+from cfa.reports.compute import CombinedLedgers
+from cfa.reports.files import REPORT_TIMEOUT_SECONDS
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.wire.totals import Totals
+
+
+@contextlib.asynccontextmanager
+async def open_collectors(config: CfaConfig) -> AsyncIterator[CombinedLedgers]:
+    """Yield the ledgers of all configured collectors as one."""
+    async with contextlib.AsyncExitStack() as stack:
+        yield CombinedLedgers([await stack.enter_async_context(_connect(config, url)) for url in config.ledger_urls])
+
+
+async def fetch_counters(config: CfaConfig, starts: range) -> Totals | None:
+    """Return the sums of the bulk counter feed over these intervals, or None if there is none. Raises ``FeedUnavailable``."""
+    if not config.counters_feed or not starts:
+        return None
+    async with _connect(config, config.counters_feed) as collector:
+        span = {"start": str(starts.start), "end": str(starts.stop)}
+        return await collector.fetch("/v1/counters/totals", span, REPORT_TIMEOUT_SECONDS, Totals.decode)
+
+
+@contextlib.asynccontextmanager
+async def _connect(config: CfaConfig, url: str) -> AsyncIterator[CollectorClient]:
+    files = config.collector_tls
+    tls = client_tls(files.ca_file, files.certificate_file, files.key_file) if url.startswith("https:") else None
+    collector = CollectorClient(url, config.collector_token_file, tls)
+    try:
+        yield collector
+    finally:
+        await collector.close()

@@ -1,0 +1,32 @@
+"""Decide which of the ledger's counts are good and bad requests, for reports, trends and data frames (pure).
+
+A *source* is who counted (canaries, customers or servers) and in what unit (attempts, or calls with their retries).
+Counts from different sources are never added.
+"""
+
+import numpy as np
+
+from cfa.reports.sla import PROCESSED
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
+
+
+def is_counted(key: TotalKey) -> bool:
+    """Return False for untrusted and excluded counts, a canary's retries, and a storage node's second count."""
+    return not (key.recused or key.excluded or key.at_node or key.level is Level.CONFIRM)
+
+
+def bad_outcomes(vantage: str) -> frozenset[Outcome]:
+    """Return the outcomes that count as failures. For servers, only requests that they answered count."""
+    return frozenset(BAD & PROCESSED if vantage == Vantage.SERVER else BAD)
+
+
+def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
+    """Return the good and the bad requests of each row."""
+    bad = np.zeros(len(totals.key), dtype=np.int64)
+    by_key = [bad_outcomes(key.vantage) for key in totals.keys]
+    for outcome in BAD:
+        if (counts := totals.counts[OUTCOMES.index(outcome)]).any():
+            bad += counts * np.array([outcome in outcomes for outcomes in by_key])[totals.key]
+    return totals.counts[OUTCOMES.index(Outcome.SUCCESS)], bad

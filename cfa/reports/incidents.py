@@ -1,0 +1,202 @@
+"""Reduce incidents to what reports and trends need: one summary each, with the outages of its services (pure)."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from math import inf
+from typing import Self
+
+from cfa.api.services.blips import is_blip
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.detectors.checks.monitor import RECOVERY_REASONS
+from cfa.incidents.incident import Episode, Incident
+from cfa.messages.titles import title_of
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import owner_of
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Outage:
+    """One service's part in one episode of an incident, with the duration and budget cost that its page stated.
+
+    * ``episode``: counts from 0; an incident that reopens has several.
+    * ``ended_at``, ``duration_seconds``: None while it lasts.
+    * ``paged_at``: None if it paged nobody; before ``began_at`` if the service joined an open page.
+    * ``recovered``: it ended because the service worked again, not because someone closed the incident.
+    * ``budget_burned``, ``failure_ratio``: known only for the latest episode, the former once that has ended.
+    * ``checks``, ``locations``: the checks that failed in the latest episode, and the locations that saw it.
+    """
+
+    incident: str
+    episode: int
+    service: str
+    began_at: float
+    ended_at: float | None
+    duration_seconds: float | None
+    paged_at: float | None = None
+    acknowledged_at: float | None = None
+    recovered: bool = False
+    budget_burned: float | None = None
+    failure_ratio: float | None = None
+    scope: dict[str, str]
+    checks: tuple[str, ...] = ()
+    locations: tuple[str, ...] = ()
+
+    def overlaps(self, start: float, end: float) -> bool:
+        """Return True if any of it lies in ``[start, end)``."""
+        return self.began_at < end and (self.ended_at is None or self.ended_at >= start)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReportedIncident:
+    """One incident, as the report lists it."""
+
+    id: str
+    severity: str
+    state: str
+    scope: dict[str, str]
+    operations: tuple[str, ...]
+    side: str
+    began_at: float
+    paged_at: float | None
+    closed_at: float | None
+    duration_seconds: float | None
+    summary: str
+    episodes: tuple[tuple[float, float | None], ...] = ()
+    """The first failure and the close of each episode. An ongoing episode has no close."""
+    failing_seconds: float | None = None
+    """The duration of its outages together. ``duration_seconds`` also includes the waits to confirm recovery."""
+    tables: tuple[str, ...] = ()
+    failures: int = 0
+    attempts: int = 0
+    category: str = "availability"
+    folded_into: str | None = None
+    notes: tuple[str, ...] = ()
+    title: str = ""
+    blip: bool = False
+    """True for an outage that ended before it would have paged."""
+    outages: tuple[Outage, ...] = ()
+
+    @classmethod
+    def of(
+        cls, incident: Incident, inventory: Inventory | None = None, catalogue: ServiceCatalogue | None = None
+    ) -> Self:
+        """Summarise an incident with all its episodes. Pass the inventory's ``catalogue`` when there are many."""
+        episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
+        page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
+        spans = tuple((episode.first_failure_at, episode.closed_at) for episode in episodes)
+        scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
+        inventory = inventory or Inventory()
+        services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
+        return cls(
+            id=incident.id,
+            severity="page" if page_times else incident.severity,
+            state=incident.state,
+            scope=incident.scope,
+            operations=incident.operations,
+            side=incident.side,
+            began_at=episodes[0].first_failure_at,
+            paged_at=min(page_times, default=None),
+            closed_at=incident.closed_at,
+            duration_seconds=None
+            if incident.closed_at is None
+            else sum((end or start) - start for start, end in spans),
+            summary=incident.summary,
+            episodes=spans,
+            failing_seconds=None
+            if incident.closed_at is None
+            else sum((end or start) - start for start, end in incident.outages()),
+            tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
+            failures=incident.evidence.failures,
+            attempts=incident.evidence.attempts,
+            category=incident.category,
+            folded_into=incident.folded_into,
+            notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
+            title=title_of(incident, inventory),
+            blip=is_blip(incident),
+            outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),
+        )
+
+    def overlaps(self, start: float, end: float) -> bool:
+        """Return True if it was failing or open at any time in ``[start, end)``."""
+        spans = self.episodes or ((self.began_at, self.closed_at),)
+        return any(began < end and (closed is None or closed >= start) for began, closed in spans)
+
+    def outages_of(self, service: str | None) -> list[Outage]:
+        """Return one service's outages, or for None those of the whole incident, one for each episode."""
+        if not self.outages:  # an older alarm engine reports only episodes
+            is_affected = service is None or service in map(owner_of, self.tables)
+            return [self._episode_as_outage(number) for number in range(len(self.episodes)) if is_affected]
+        if service is not None:
+            return [outage for outage in self.outages if outage.service == service]
+        numbers = sorted({outage.episode for outage in self.outages})
+        return [self._merge([outage for outage in self.outages if outage.episode == number]) for number in numbers]
+
+    def _episode_as_outage(self, number: int) -> Outage:
+        began, closed = self.episodes[number]
+        return Outage(
+            incident=self.id,
+            episode=number,
+            service="",
+            began_at=began,
+            ended_at=closed,
+            duration_seconds=None if closed is None else closed - began,
+            paged_at=None if number else self.paged_at,
+            scope=self.scope,
+        )
+
+    def _merge(self, parts: list[Outage]) -> Outage:
+        if len(parts) == 1:
+            return parts[0]
+        began, ended = min(part.began_at for part in parts), max(part.ended_at or inf for part in parts)
+        return replace(
+            max(parts, key=lambda part: part.paged_at is not None),
+            service="",
+            began_at=began,
+            ended_at=None if ended == inf else ended,
+            duration_seconds=None if ended == inf else ended - began,
+            budget_burned=None if ended == inf else max(part.budget_burned or 0.0 for part in parts) or None,
+            scope=self.scope,
+        )
+
+
+def _outages(incident: Incident, service: str) -> Iterator[Outage]:
+    own = next((part for part in incident.affected if part.service == service), None)
+    episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
+    evidence = incident.evidence
+    burned = evidence.budget_burned if own is None or own.budget_burned is None else own.budget_burned
+    ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
+    for number, (episode, (began, ended)) in enumerate(zip(episodes, incident.outages(service), strict=True)):
+        is_latest = episode is incident
+        paged_at, acknowledged_at = _page_times(incident, episode)
+        if is_latest and own is not None and not own.was_due:
+            paged_at = acknowledged_at = None
+        yield Outage(
+            incident=incident.id,
+            episode=number,
+            service=service,
+            began_at=began,
+            ended_at=ended,
+            duration_seconds=None if ended is None else ended - began,
+            paged_at=paged_at,
+            acknowledged_at=acknowledged_at,
+            recovered=ended is not None and episode.closed_reason in (None, *RECOVERY_REASONS),
+            budget_burned=burned if is_latest and ended is not None else None,
+            failure_ratio=ratio if is_latest else None,
+            scope=own.scope if own else incident.scope,
+            checks=own.checks if own else incident.checks,
+            locations=own.locations if own else (),
+        )
+
+
+def _page_times(incident: Incident, episode: Episode | Incident) -> tuple[float | None, float | None]:
+    """Return when an episode first paged someone, and when that page was acknowledged.
+
+    The timeline is preferred to ``paged_at``, which an earlier episode has even if a silence held its page back.
+    """
+    first: dict[str, float] = {}
+    for entry in incident.timeline:
+        if episode.opened_at <= entry.at <= (episode.closed_at or inf) and (
+            entry.event != "acknowledged" or "paged" in first
+        ):
+            first.setdefault(entry.event, entry.at)
+    return first.get("paged", None if "muted" in first else episode.paged_at), first.get("acknowledged")

@@ -1,0 +1,48 @@
+"""Load the incidents of a report or of trends from the alarm engine's database (shell)."""
+
+import contextlib
+import sqlite3
+from collections.abc import Iterable
+from pathlib import Path
+
+import msgspec
+
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.engine.state.database import StateStore
+from cfa.incidents.incident import Incident
+from cfa.reports.incidents import ReportedIncident
+from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.inventory import Inventory
+
+_DECODER = msgspec.json.Decoder(Incident)
+
+
+async def load_incidents(store: StateStore, inventory: Inventory, start: float, end: float) -> list[ReportedIncident]:
+    """Return the incidents of ``[start, end)`` inside the running engine, in batches so that no page has to wait."""
+    incidents, after = [], ""
+    while batch := await store.run(store.incidents_after, after, start):
+        incidents += _summarise(batch, inventory, start, end)
+        after = batch[-1].id
+    return incidents
+
+
+def read_incidents(path: Path, inventory: Inventory, start: float, end: float) -> list[ReportedIncident]:
+    """Return the incidents of ``[start, end)`` from the engine's file, which may be in use. Raises ``OSError``."""
+    try:
+        with contextlib.closing(connect_read_only(path)) as database:
+            rows = database.execute("SELECT body FROM incidents WHERE closed_at IS NULL OR closed_at >= ?", (start,))
+            stored = (_DECODER.decode(body) for (body,) in rows)
+            return _summarise(stored, inventory, start, end)
+    except (sqlite3.Error, msgspec.DecodeError) as error:
+        raise OSError(f"cannot read the incidents in {path}: {error}") from error
+
+
+def _summarise(incidents: Iterable[Incident], inventory: Inventory, start: float, end: float) -> list[ReportedIncident]:
+    """Summarise those of the span, leaving out fire drills and the monitor's own trouble."""
+    catalogue = ServiceCatalogue(inventory.services)
+    summaries = (
+        ReportedIncident.of(incident, inventory, catalogue)
+        for incident in incidents
+        if incident.category not in ("monitoring", "fire_drill")
+    )
+    return [summary for summary in summaries if summary.overlaps(start, end)]

@@ -1,0 +1,128 @@
+"""The data model of trends, which is also the JSON of ``fivenines trends --json`` and of a report's ``trends`` (pure)."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+DEFAULT_WEEKS = 12
+WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WeekTrend:
+    """One ISO week of a service. ``ratio`` is None without requests; ``pages`` and ``blips`` if they are not known."""
+
+    service: str
+    week: str
+    start: int
+    good: int
+    bad: int
+    ratio: float | None
+    pages: int | None
+    blips: int | None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailingHour:
+    """An hour of the week in local time, with its failed requests and the number of weeks in which it had any.
+
+    ``recurring`` marks an hour that fails in most weeks, and far more often than the service's other hours.
+    """
+
+    weekday: str
+    hour: int
+    bad: int
+    weeks: int
+    recurring: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BudgetForecast:
+    """The remaining fraction of the 30-day error budget, and its future at the failure rate of the last 7 days.
+
+    ``runs_out_at`` is set in the state ``runs_out``. ``recovers_at`` is set in the state ``spent``: by then enough
+    failures have left the 30 days, provided that nothing else fails.
+    """
+
+    state: Literal["lasts", "runs_out", "spent", "unknown"]
+    left: float | None = None
+    runs_out_at: float | None = None
+    recovers_at: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Durations:
+    """The number, the median and the maximum of some durations."""
+
+    count: int
+    median_seconds: float
+    max_seconds: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResponseTimes:
+    """The pages of all weeks, the times from page to acknowledgement, and the durations of the outages that paged."""
+
+    pages: int
+    acknowledge: Durations | None
+    recover: Durations | None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BlipCost:
+    """The blips of the last 30 days: their number, their total duration and the fraction of the budget they cost."""
+
+    count: int
+    seconds: float
+    budget_burned: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PageAfterAdvice:
+    """The pages of the last 30 days, and the ``page_after`` that would have spared the useless ones.
+
+    ``suggested_seconds`` is None if none was useless, or if ``current_seconds`` already spares them.
+    ``delay_seconds`` is how much later than now the suggestion would page for a real outage.
+    """
+
+    pages: int
+    useless_pages: int
+    current_seconds: float
+    suggested_seconds: float | None
+    delay_seconds: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServiceTrend:
+    """The trends of one service, counted by one ``source``. ``hours`` lists the hours with failures, worst first.
+
+    ``blips``, ``response`` and ``page_after`` are None if incidents are not known, the last also without checks.
+    """
+
+    service: str
+    title: str
+    source: str
+    objective: float
+    good: int
+    bad: int
+    ratio: float | None
+    weeks: tuple[WeekTrend, ...]
+    hours: tuple[FailingHour, ...]
+    budget: BudgetForecast
+    blips: BlipCost | None
+    response: ResponseTimes | None
+    page_after: PageAfterAdvice | None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Trends:
+    """The trends of all services from ``start`` to ``until``, worst first. Weeks before the first data are left out.
+
+    ``response`` is that of all services together, in which a page about several of them counts once.
+    """
+
+    start: int
+    until: int
+    time_zone: str
+    weeks: tuple[str, ...]
+    services: tuple[ServiceTrend, ...]
+    response: ResponseTimes | None

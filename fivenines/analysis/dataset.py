@@ -1,0 +1,112 @@
+"""The data frames of one installation (shell)."""
+
+import asyncio
+import datetime as dt
+import time
+from collections.abc import Callable, Coroutine, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, TypeVar
+
+import pandas as pd
+
+from cfa.reports.compute import read_days
+from cfa.reports.period import Period
+from fivenines.analysis.frames import CountFrames, outage_frame
+from fivenines.clients.records import Records
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+
+Time = str | float | dt.date
+T = TypeVar("T")
+
+
+class Dataset:
+    """The counts and incidents of an installation. Each call reads them afresh, and changes nothing.
+
+    Every method takes either a ``period`` (``2026-W47``, ``2026-11`` or ``2026-11-16``) or ``start`` and ``end``; the
+    default is the last 30 days. Periods and times without an offset are in :attr:`time_zone`.
+
+    ``by`` names one or more of ``service``, ``check``, ``location`` and ``table``. Counts also have the column
+    ``source``, which says who counted: rows of different sources describe the same service, so never add them up.
+
+    Methods raise ``ValueError`` for a wrong argument, and ``OSError`` if the data cannot be read.
+    """
+
+    def __init__(self, records: Records, clock: Callable[[], float] = time.time) -> None:
+        self._records, self._clock = records, clock
+        self.time_zone = records.config.report_zone
+
+    def intervals(
+        self,
+        period: str | None = None,
+        *,
+        start: Time | None = None,
+        end: Time | None = None,
+        by: str | Sequence[str] = "service",
+    ) -> pd.DataFrame:
+        """Return the ``good`` and ``bad`` requests of each finished five-minute interval that has data."""
+        return self.availability(period, start=start, end=end, by=by, every="5min")
+
+    def availability(
+        self,
+        period: str | None = None,
+        *,
+        start: Time | None = None,
+        end: Time | None = None,
+        by: str | Sequence[str] = "service",
+        every: str | None = None,
+    ) -> pd.DataFrame:
+        """Return ``good``, ``bad``, ``requests`` and ``availability``, counted exactly as in the report.
+
+        ``every`` is ``5min``, ``hour``, ``day``, ``week`` or ``month``, and adds the column ``start``. Without it there
+        is one row for the whole time.
+        """
+        span = self._span(period, start, end)
+        frames = CountFrames(span.starts_until(self._clock()), span.zone, by, every, self._records.config.inventory)
+        _run(self._fill(frames))
+        return frames.build()
+
+    def incidents(
+        self, period: str | None = None, *, start: Time | None = None, end: Time | None = None
+    ) -> pd.DataFrame:
+        """Return a row for each service of each incident and blip, and one more for each time that it reopened."""
+        span = self._span(period, start, end)
+        return outage_frame(_run(self._records.read_incidents(span.start, span.end)), span)
+
+    async def _fill(self, frames: CountFrames) -> None:
+        async with self._records.open_ledger() as ledger:
+            async for totals in read_days(ledger, frames.kind, frames.starts.start, frames.starts.stop):
+                frames.add(totals)
+        if frames.is_report_totals and (counters := await self._records.read_counters(frames.starts)):
+            frames.add(counters)
+
+    def _span(self, period: str | None, start: Time | None, end: Time | None) -> Period:
+        if period is not None:
+            if start is not None or end is not None:
+                raise ValueError("give a period, or start and end, but not both")
+            return Period.parse(period, self.time_zone)
+        last = self._clock() if end is None else self._parse_time(end)
+        first = last - BUDGET_SECONDS if start is None else self._parse_time(start)
+        if first >= last:
+            raise ValueError(f"start ({start}) must be before end ({end or 'now'})")
+        return Period("", interval_of(first), interval_of(last - 1e-3) + INTERVAL_SECONDS, self.time_zone)
+
+    def _parse_time(self, value: Time) -> float:
+        if isinstance(value, int | float):
+            return value
+        moment = pd.Timestamp(value)
+        return (
+            moment if moment.tzinfo else moment.tz_localize(self.time_zone, ambiguous=True, nonexistent="shift_forward")
+        ).timestamp()
+
+
+def _run(work: Coroutine[Any, Any, T]) -> T:
+    """Run a coroutine to its end. In a notebook a loop is running already, so that takes another thread."""
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        pass
+    else:
+        with ThreadPoolExecutor(1) as thread:
+            return thread.submit(asyncio.run, work).result()
+    return asyncio.run(work)

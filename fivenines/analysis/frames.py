@@ -1,0 +1,124 @@
+"""Turn the ledger's sums and the report's incidents into data frames (pure)."""
+
+import datetime as dt
+from collections.abc import Iterable, Sequence
+from zoneinfo import ZoneInfo
+
+import numpy as np
+import pandas as pd
+
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.reports.counting import good_and_bad, is_counted
+from cfa.reports.incidents import ReportedIncident
+from cfa.reports.model import source_name
+from cfa.reports.period import Period
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import service_of
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
+
+DIMENSIONS = ("service", "check", "location", "table")
+PERIOD_FORMATS = {"day": "%Y-%m-%d", "week": "%G-W%V", "month": "%Y-%m"}
+STEPS = ("5min", "hour", *PERIOD_FORMATS)
+OUTAGE_COLUMNS = {
+    "incident": "string",
+    "episode": "int64",
+    "service": "string",
+    "checks": "object",
+    "locations": "object",
+    "title": "string",
+    "severity": "string",
+    "category": "string",
+    "blip": "bool",
+    "began_at": "float64",
+    "ended_at": "float64",
+    "paged_at": "float64",
+    "acknowledged_at": "float64",
+    "duration_seconds": "float64",
+    "budget_burned": "float64",
+}
+
+
+class CountFrames:
+    """Sums chunks of the ledger by the dimensions ``by`` and by steps of time, keeping only the sums."""
+
+    def __init__(
+        self, starts: range, zone: str, by: str | Sequence[str], every: str | None, inventory: Inventory
+    ) -> None:
+        self._by = [by] if isinstance(by, str) else list(dict.fromkeys(by))
+        if unknown := [name for name in self._by if name not in DIMENSIONS]:
+            raise ValueError(f"cannot group by {unknown[0]!r}: choose from {', '.join(DIMENSIONS)}")
+        if every not in (None, *STEPS):
+            raise ValueError(f"every cannot be {every!r}: choose from {', '.join(STEPS)}")
+        self.starts, self._zone, self._every, self._inventory = starts, zone, every, inventory
+        self.kind = "checks" if {"check", "location"}.intersection(self._by) else "tables"
+        self.is_report_totals = self.kind == "tables" and every is None
+        self._store = ServiceCatalogue(inventory.services).store
+        self._groups: dict[tuple[str | None, ...], int] = {}
+        self._chunks = [pd.DataFrame(columns=["start", "group", "good", "bad"], dtype="int64")]
+
+    def add(self, totals: Totals) -> None:
+        """Add ledger sums of the kind :attr:`kind`."""
+        groups = np.array([self._group_of(key) for key in totals.keys], dtype=np.int64)[totals.key]
+        good, bad = good_and_bad(totals)
+        rows = pd.DataFrame({"start": self._step_starts(totals.start), "group": groups, "good": good, "bad": bad})
+        self._chunks.append(_sum(rows[(groups >= 0) & totals.counts.any(axis=0)]))
+
+    def _group_of(self, key: TotalKey) -> int:
+        if not is_counted(key):
+            return -1
+        service = service_of(key.table or "", key.operation) or self._store
+        names = {"service": service, "check": key.endpoint, "location": key.zone or None, "table": key.table}
+        group = (*(names[name] for name in self._by), source_name(key.vantage.value, key.level.value))
+        return self._groups.setdefault(group, len(self._groups))
+
+    def _step_starts(self, starts: Ints) -> Ints:
+        if self._every in (None, "5min"):
+            return starts if self._every else np.zeros_like(starts)
+        distinct, indexes = np.unique(starts, return_inverse=True)
+        return np.array([self._step_start(at) for at in distinct.tolist()], dtype=np.int64)[indexes]
+
+    def _step_start(self, at: int) -> int:
+        local = dt.datetime.fromtimestamp(at, ZoneInfo(self._zone))
+        if self._every in PERIOD_FORMATS:
+            return Period.parse(local.strftime(PERIOD_FORMATS[self._every]), self._zone).start
+        return at - 60 * local.minute
+
+    def build(self) -> pd.DataFrame:
+        """Return the frame, sorted by time and names. Its name columns are categorical."""
+        if self.is_report_totals and self._by == ["service"]:
+            self._add_unobserved_services()
+        sums = _sum(pd.concat(self._chunks))
+        names = pd.DataFrame(list(self._groups), columns=[*self._by, "source"], dtype="category")
+        frame = names.take(sums["group"].to_numpy()).reset_index(drop=True)
+        if self._every:
+            frame.insert(0, "start", _to_times(sums["start"], self._zone))
+        frame = frame.assign(good=sums["good"], bad=sums["bad"], requests=sums["good"] + sums["bad"])
+        frame["availability"] = frame["good"] / frame["requests"]
+        return frame.sort_values([*["start"] * bool(self._every), *self._by, "source"], ignore_index=True)
+
+    def _add_unobserved_services(self) -> None:
+        """Give each configured service a row, as the report does. Its availability is NaN: unknown."""
+        unobserved = self._inventory.services.keys() - {group[0] for group in self._groups}
+        groups = [self._groups.setdefault((name, "canary"), len(self._groups)) for name in unobserved]
+        self._chunks.append(pd.DataFrame({"start": 0, "group": groups, "good": 0, "bad": 0}, dtype="int64"))
+
+
+def outage_frame(incidents: Iterable[ReportedIncident], span: Period) -> pd.DataFrame:
+    """Return the outages that overlap ``span``, oldest first."""
+    rows = [
+        [getattr(outage if hasattr(outage, name) else incident, name) for name in OUTAGE_COLUMNS]
+        for incident in incidents
+        for outage in incident.outages
+        if not incident.folded_into and outage.overlaps(span.start, span.end)
+    ]
+    frame = pd.DataFrame(rows, columns=list(OUTAGE_COLUMNS)).astype(OUTAGE_COLUMNS)
+    times = {name: _to_times(frame[name], span.zone) for name in OUTAGE_COLUMNS if name.endswith("_at")}
+    return frame.assign(**times).sort_values(["began_at", "incident", "service"], ignore_index=True)
+
+
+def _sum(rows: pd.DataFrame) -> pd.DataFrame:
+    return rows.groupby(["start", "group"], as_index=False).sum()
+
+
+def _to_times(seconds: "pd.Series[float]", zone: str) -> "pd.Series[pd.Timestamp]":
+    return pd.to_datetime((seconds * 1000).round(), unit="ms", utc=True).dt.as_unit("ms").dt.tz_convert(zone)

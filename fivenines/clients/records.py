@@ -1,0 +1,129 @@
+"""Read what fivenines has recorded, counts and incidents, from running components or from their files (shell).
+
+Nothing is written or locked, so the files can be read while ``fivenines up`` runs.
+"""
+
+import asyncio
+import contextlib
+import sqlite3
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self
+from urllib.parse import urlsplit
+
+from cfa.config import CfaConfig
+from cfa.feeds.port import FeedUnavailable
+from cfa.reports.collectors import fetch_counters, open_collectors
+from cfa.reports.compute import ReportSource
+from cfa.reports.files import fetch_incidents
+from cfa.reports.incidents import ReportedIncident
+from cfa.reports.stored_incidents import read_incidents
+from collector.config import CollectorConfig
+from collector.history.manifest import ManifestError
+from collector.history.reading import History
+from collector.history.retention import open_history
+from collector.history.store import HistoryStore
+from collector.ledger.file import database_path
+from collector.queries.ledger import LedgerReader
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.config import Config
+from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.totals import Totals
+
+INCIDENTS_FILE = "cfa.sqlite"
+
+
+class HistorySource:
+    """A report's data source that adds up all ledgers in a history."""
+
+    def __init__(self, history: History) -> None:
+        self._history = history
+
+    async def totals(self, kind: str, start: float, end: float) -> Totals:
+        """Return the period's request totals. If a five-minute interval was revised, its latest revision is used."""
+        return await asyncio.to_thread(self._history.totals, kind, start, end)
+
+    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002
+        """Return no rows: records of skipped probes are in the collectors' own databases, not in the history."""
+        return []
+
+
+@dataclass(frozen=True, slots=True)
+class Records:
+    """The places of an installation's counts and incidents. Every failure to read them is an ``OSError``.
+
+    ``counts`` is a collector's folder and history, or a history alone, or None for the collectors that ``config``
+    names. ``incidents`` is the alarm engine's file or its URL, or None if there is neither.
+    """
+
+    config: CfaConfig
+    counts: CollectorConfig | HistoryStore | None = None
+    incidents: Path | str | None = None
+
+    @classmethod
+    def of(cls, config: Config) -> Self:
+        """Use the files of the components that keep them on this machine, and the APIs of the others."""
+        collector, cfa = config.collector, config.cfa
+        if "data_dir" not in collector.model_fields_set and (config.state_dir / "collector").exists():
+            collector = collector.model_copy(update={"data_dir": config.state_dir / "collector"})
+        has_own_folder = "data_dir" in cfa.model_fields_set or not (config.state_dir / "cfa").exists()
+        incidents = (cfa.data_dir if has_own_folder else config.state_dir / "cfa") / INCIDENTS_FILE
+        hosts = [urlsplit(url).hostname for url in cfa.ledger_urls]
+        is_local = len(hosts) == 1 and hosts[0] in (collector.host, "localhost", "127.0.0.1", "::1")
+        return cls(
+            cfa,
+            collector if is_local and database_path(collector.data_dir).exists() else None,
+            incidents if incidents.exists() else f"http://{cfa.host}:{cfa.port}",
+        )
+
+    @contextlib.asynccontextmanager
+    async def open_ledger(self) -> AsyncIterator[ReportSource]:
+        """Yield the source of counts."""
+        try:
+            if self.counts is None:
+                async with open_collectors(self.config) as collectors:
+                    yield collectors
+            elif isinstance(self.counts, CollectorConfig):
+                with contextlib.closing(LedgerReader(self.counts.data_dir, open_history(self.counts))) as reader:
+                    yield reader
+            else:
+                with contextlib.closing(History(self.counts)) as history:
+                    await asyncio.to_thread(_load_manifests, history)
+                    yield HistorySource(history)
+        except FeedUnavailable as error:
+            urls = ", ".join(map(without_secrets, self.config.ledger_urls))
+            raise OSError(
+                f"cannot read the collector at {urls} ({error}). Start it, or run this in the folder of `fivenines up`"
+            ) from error
+        except (sqlite3.Error, ManifestError) as error:
+            raise OSError(f"cannot read the ledger ({error}). Check it with `fivenines ledger verify`") from error
+
+    async def read_counters(self, starts: range) -> Totals | None:
+        """Return the sums of the bulk counter feed, which only a running collector can give; None if there is none."""
+        try:
+            return await fetch_counters(self.config, starts)
+        except FeedUnavailable as error:
+            raise OSError(f"cannot read the collector at cfa.counters_feed ({error})") from error
+
+    async def read_incidents(self, start: float, end: float) -> list[ReportedIncident]:
+        """Return the incidents of ``[start, end)``."""
+        if self.incidents is None:
+            raise OSError(
+                "incidents are kept by the alarm engine: give its URL, or the state folder that has its files"
+            )
+        if isinstance(self.incidents, Path):
+            return await asyncio.to_thread(read_incidents, self.incidents, self.config.inventory, start, end)
+        return await fetch_incidents(self.incidents, start, end, AlarmEngineClient.from_config(self.config).headers)
+
+
+def _load_manifests(history: History) -> None:
+    """Load a history's manifests. An empty local folder is taken to be the history of a collector that just started."""
+    history.refresh()
+    store = history.store
+    if not history.catalog.ledgers() and not (Path(store.address).is_dir() and not store.list()):
+        raise FileNotFoundError(
+            f"no hour of a ledger in {store.address}: give what collector.history.url names (by default the folder history"
+            " in collector.data_dir). An hour is there about 15 minutes after its end"
+        )

@@ -1,0 +1,112 @@
+"""The command ``fivenines trends``: show how the services have done over the last weeks (shell)."""
+
+import asyncio
+import dataclasses
+import difflib
+import time
+from typing import TYPE_CHECKING, Annotated
+
+import msgspec
+import typer
+from rich.console import Console
+
+from cfa.reports.period import Period
+from cfa.reports.trend_model import DEFAULT_WEEKS, Trends
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.commands.progress import progress_bar
+from fivenines.commands.views import escape_for_terminal
+from fivenines.config import Config
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+
+if TYPE_CHECKING:
+    from cfa.reports.compute import Progress
+
+MAX_WEEKS = 520
+MAX_NAMES = 8
+
+
+def trends(
+    service: Annotated[
+        str | None, typer.Argument(help="Show this service in detail. Default: an overview of all.")
+    ] = None,
+    weeks: Annotated[
+        int, typer.Option("--weeks", min=1, max=MAX_WEEKS, help="The number of weeks to show.")
+    ] = DEFAULT_WEEKS,
+    until: Annotated[
+        str | None,
+        typer.Option(
+            "--until", help="End with this week (2026-W47), month (2026-11) or day (2026-11-16). Default: now."
+        ),
+    ] = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Show how each service has done week by week, and what to change.
+
+    It shows availability by week, the hours in which a service fails, blips and their cost, the times to acknowledge and
+    to recover, when the error budget runs out, and the page_after that would have spared the useless pages of the last
+    30 days. It works whether `fivenines up` is running or not.
+
+    Example: fivenines trends
+
+    Example: fivenines trends shop --weeks 52
+
+    Example: fivenines trends --until 2026-11 --json
+    """
+    from fivenines.commands.trend_views import render_trends  # noqa: PLC0415 -- loads the report's modules
+
+    settings = load_effective_config(config)
+    try:
+        with progress_bar("Reading the ledger") as progress:
+            result = asyncio.run(_compute(settings, _end_of(until, settings), weeks, progress))
+    except (ValueError, OSError) as error:
+        fail(f"fivenines trends: {error}")
+    if service is not None:
+        result = _select(result, service, settings)
+    if as_json:
+        print_json(msgspec.to_builtins(result))
+        return
+    console = Console(highlight=False)
+    silent = (
+        [] if service else sorted(settings.cfa.inventory.services.keys() - {trend.service for trend in result.services})
+    )
+    for line in render_trends(result, silent, min(console.width, 100)):
+        console.print(line, soft_wrap=True)
+
+
+def _end_of(until: str | None, settings: Config) -> int:
+    """Return the end of the last interval to count. The running one counts too, so that a new service shows at once."""
+    now = interval_of(time.time()) + INTERVAL_SECONDS
+    return now if until is None else min(now, Period.parse(until, settings.cfa.report_zone).end)
+
+
+async def _compute(settings: Config, until: int, weeks: int, progress: "Progress") -> Trends:
+    from cfa.reports.compute import compute_trends  # noqa: PLC0415
+    from cfa.reports.trend_counts import TrendCounts  # noqa: PLC0415
+    from fivenines.clients.records import Records  # noqa: PLC0415 -- pyarrow is slow to load
+
+    records, counts = Records.of(settings), TrendCounts(until, weeks, settings.cfa.report_zone)
+    incidents, problem = None, None
+    try:
+        incidents = await records.read_incidents(counts.since, until)
+    except OSError as error:
+        problem = error
+    async with records.open_ledger() as ledger:
+        result = await compute_trends(settings.cfa, counts, ledger, incidents, progress)
+    if problem is not None:
+        typer.echo(f"fivenines trends: without blips and pages: {problem}", err=True)
+    return result
+
+
+def _select(result: Trends, name: str, settings: Config) -> Trends:
+    """Keep only the service with this name, or else with this title."""
+    chosen = [trend for trend in result.services if trend.service == name] or [
+        trend for trend in result.services if name.casefold() in (trend.service.casefold(), trend.title.casefold())
+    ]
+    known = sorted({*settings.cfa.inventory.services, *(trend.service for trend in result.services)})
+    if not chosen and name not in known:
+        similar = difflib.get_close_matches(name, known) or known[:MAX_NAMES]
+        hint = f" Try {', '.join(similar)}." if similar else ""
+        fail(escape_for_terminal(f"fivenines trends: no service '{name}'.{hint}"))
+    return dataclasses.replace(result, services=tuple(chosen[:1]), response=chosen[0].response if chosen else None)
