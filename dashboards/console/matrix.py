@@ -20,6 +20,8 @@ VERDICT_LABELS = {
 OPERATION_ORDER = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control", "check")
 CONNECTION_ORDER = ("fresh", "pooled")
 ENDPOINT_ORDER = ("standard", "fips", "dualstack", "account")
+FEW_FAILURES_RATIO = 0.05
+"""In the summary, fewer failures are amber, so that a zone that is down stands out from those that it disturbs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,6 +158,8 @@ def _total_tile(cells: Sequence[Cell | ZoneCell]) -> Tile:
     if not good + bad:
         return Tile("unobserved", MARKS["unobserved"], "no data", "", "no results in the last minute")
     verdict = _worst_verdict([verdict_of(cell) for cell in cells if cell.good + cell.bad])
+    if verdict == "breach" and bad < FEW_FAILURES_RATIO * (good + bad):
+        verdict = "not_enough_evidence"
     counts = f"{wording.whole(bad)} of {wording.whole(good + bad)}"
     title = f"{VERDICT_LABELS[verdict]}: {counts} probes failed in the last minute"
     return Tile(verdict, MARKS[verdict], wording.percent_short(good / (good + bad)), counts if bad else "", title)
