@@ -23,7 +23,7 @@ from cfa.engine.engine import Engine
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from fivenines_core.io.responses import json_response
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point
 
 CACHE_SECONDS = 10.0

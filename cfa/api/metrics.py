@@ -20,7 +20,7 @@ from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.views import as_tables
 from cfa.statistics.metric_families import chunk_rows, counter, gauge, quantiles
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
 """Kinds of scope that are exported. Partitions are unbounded in number and available only through the API."""

@@ -32,7 +32,7 @@ from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 
 logger = logging.getLogger("cfa.api")
 

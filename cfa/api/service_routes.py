@@ -108,7 +108,11 @@ class ServicesApi:
         limit = parse_page(request).stop if request.query.get("limit") else None
         detail = service_detail(self._engine.evaluator, self.catalogue, board, matches[0], limit)
         blips = [blip for blip in await self._blips() if name in blip.services]
-        return json_response(detail | blips_view(blips, self._engine.config.inventory))
+        return json_response(
+            detail
+            | {"time_zone": self._engine.config.inventory.time_zone}
+            | blips_view(blips, self._engine.config.inventory)
+        )
 
     async def blip_counts(self) -> Counter[str]:
         """Return the number of blips of the last 30 days by service."""

@@ -33,7 +33,7 @@ from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 
 logger = logging.getLogger("cfa.pair.side")
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from cfa.feeds.merging import FeedMerger, FeedRun
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("cfa.feeds")

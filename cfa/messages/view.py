@@ -9,6 +9,7 @@ from cfa.messages.endings import describe_ending
 from cfa.messages.message import MessageContext
 from cfa.messages.titles import NO_INVENTORY, describe
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.plain_text import one_line
 
 
 def incident_view(incident: Incident, inventory: Inventory = NO_INVENTORY) -> dict[str, Any]:
@@ -17,7 +18,7 @@ def incident_view(incident: Incident, inventory: Inventory = NO_INVENTORY) -> di
     description = describe(situation)
     steps = description.steps if incident.state == "open" else describe_ending(situation, description).steps
     return incident.to_json() | {
-        "title": description.title,
+        "title": one_line(description.title),
         "next_steps": list(steps),
         "time_zone": inventory.time_zone,
         "ended_at": incident.ended_at,

@@ -19,7 +19,7 @@ import msgspec
 
 from dashboards.console.payloads import EnginePair, Monitoring
 from fivenines_core.io.secret_file import read_token
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 
 logger = logging.getLogger("dashboards")
 PayloadT = TypeVar("PayloadT", bound=msgspec.Struct)

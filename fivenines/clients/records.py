@@ -28,7 +28,7 @@ from collector.ledger.file import database_path
 from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
-from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.totals import Totals
 

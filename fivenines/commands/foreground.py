@@ -111,7 +111,7 @@ async def _print_incident_changes(reloader: Reloader, since: float, stop: asynci
                     if last_states.get(prefix + incident["id"]) != current:
                         last_states[prefix + incident["id"]] = current
                         print_progress(
-                            f"{prefix}incident {incident['state']} ({incident['severity']}): {incident['summary']}"
+                            f"{prefix}incident {incident['state']} ({incident['severity']}): {incident['title']}"
                         )
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(stop.wait(), 1.0)

@@ -56,7 +56,7 @@ def render_service_detail(row: dict[str, Any]) -> RenderableType:
     incidents = _incident_lines(row | {"incidents_open": len(row["incidents"])})
     tables = [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
     head = [_heading(name_width, [row]), _service_line(row, row["at"], name_width), *_pending_lines([row])]
-    return Group(*head, *incidents, *_detail_lines(_parse(row)), _line(""), *tables)
+    return Group(*head, *incidents, *_detail_lines(_parse(row), row.get("time_zone", "UTC")), _line(""), *tables)
 
 
 def _parse(row: dict[str, Any]) -> Service:
@@ -74,8 +74,14 @@ def _pending_lines(rows: list[dict[str, Any]]) -> list[Text]:
     return [_line(f"{'DOWN':<7}{name}: {_plain(text)}", "yellow") for name, text in countdowns if text]
 
 
-def _detail_lines(service: Service) -> Iterator[Text]:
-    """Yield the counters of a service that has checks too, its paging rule and its latest blips."""
+def _detail_lines(service: Service, time_zone: str) -> Iterator[Text]:
+    """Yield who owns a service, its counters if it has checks too, its paging rule and its latest blips."""
+    about = {
+        "Title": service.title != service.name and service.title,
+        "Owner": service.owner,
+        "Runbook": service.runbook,
+    }
+    yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
     if counters := service.counters:
         failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
         yield _line(f"Counters: {format_percent(counters.availability)}, {failed}.")
@@ -84,8 +90,11 @@ def _detail_lines(service: Service) -> Iterator[Text]:
         yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
     for blip in service.blips[:MAX_BLIPS]:
         began = blip.first_failure_at or 0.0
-        lasted = _rough_duration((blip.closed_at or began) - began)
-        yield _line(f"{'BLIP':<7}{wording.day(began)} {wording.clock(began)} UTC · {lasted} · {blip.title}", "dim")
+        lasted = duration((blip.closed_at or began) - began)
+        yield _line(
+            f"{'BLIP':<7}{wording.day(began, time_zone)} {local_time(began, time_zone)} · {lasted} · {blip.title}",
+            "dim",
+        )
     if service.blips_total > MAX_BLIPS:
         yield _line(f"{'':<7}All of them: fivenines incidents --blips --service {service.name}", "dim")
 

@@ -195,7 +195,7 @@ async def _watch_until_settled(
             current = (incident["state"], incident["severity"], incident["scope"], incident["side"])
             if reported.get(incident["id"]) != current:
                 reported[incident["id"]] = current
-                progress(f"incident {incident['state']} ({incident['severity']}): {incident['summary']}")
+                progress(f"incident {incident['state']} ({incident['severity']}): {incident['title']}")
         now = time.time()
         if now - faults_start(faults, now) > _give_up_seconds(scenario):
             return

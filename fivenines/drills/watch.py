@@ -123,7 +123,7 @@ def _find_problem(alarm_engine: AlarmEngineApi) -> tuple[str | None, int]:
         return "no canary is heard", bad
     silent = [target["target"] for target in status["targets"] if not target["up"]]
     recused = [entry["host"] for entry in status["recused"]]
-    for label, names in (("open", [i["summary"] for i in opened]), ("silent", silent), ("recused", recused)):
+    for label, names in (("open", [i["title"] for i in opened]), ("silent", silent), ("recused", recused)):
         if names:
             return f"{label}: {', '.join(names)}", bad
     return None, bad

@@ -8,7 +8,7 @@ from typing import Any
 
 from fivenines_core.io.yaml_tree import Node
 from fivenines_core.io.yaml_values import SchemaShape
-from fivenines_core.model.masking import without_secrets as without_secrets  # noqa: PLC0414
+from fivenines_core.model.masking import without_secrets
 
 MAX_ERRORS_SHOWN = 20
 _MESSAGES = {

@@ -53,4 +53,5 @@ def test_every_metric_is_named() -> None:
     registry = CollectorRegistry()
     Metrics(registry)
     names = {f"{one.name}_total" if one.type == "counter" else one.name for one in registry.collect()}
+    names.discard("fivenines_config_last_reload_successful")  # process-wide, if an earlier test has run a component
     assert {name for name in names if f"| `{name}` |" not in TEXT} == set()
