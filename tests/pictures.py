@@ -27,7 +27,7 @@ def draw_console(address: str, file: Path, **options: Any) -> None:
     async def draw() -> None:
         async with browser(**options) as page, console(bad_night(time.time())) as running:
             await page.goto(running.url + address)
-            await expect(page.locator(".missing")).to_have_count(0)
+            await expect(page.get_by_text("Loading…")).to_have_count(0)
             await page.screenshot(path=file)
             await page.close()
 
@@ -37,7 +37,7 @@ def draw_console(address: str, file: Path, **options: Any) -> None:
 PICTURES: dict[str, Callable[[Path], None]] = {
     "console": partial(draw_console, "/", viewport=DESKTOP),
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
-    "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 900}),
+    "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 995}),
     "report": sample_report.draw,
     "board": draw_board,
 }

@@ -121,3 +121,14 @@ async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> 
     assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
     assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text
     assert 'cfa_services{state="unknown"} 149' in text
+
+
+def test_a_limit_keeps_the_counted_parts_that_fail() -> None:
+    evaluator = Evaluator(CfaConfig())
+    for route, bad in (("a", 0), ("b", 9), ("c", 0), ("d", 1)):
+        count(evaluator, 0, f"shop/{route}", 50, bad, vantage=Vantage.SERVER)
+    count(evaluator, 11, "canary", 3, operation=OperationClass.STRONG_READ)
+    catalogue = ServiceCatalogue(())
+    board = ServiceBoard(evaluator, catalogue, [], evaluator.at)
+    found = service_detail(evaluator, catalogue, board, *board.find("shop"), limit=2)
+    assert ([part["scope"]["table"] for part in found["parts"]], found["parts_omitted"]) == (["shop/b", "shop/d"], 2)
