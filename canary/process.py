@@ -27,12 +27,12 @@ from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.config.tables import tables
-from canary.kinds.checks import CheckRunner
 from canary.kinds.dynamodb.history import WriteHistory
 from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.replication_lag import exchange_heartbeats
 from canary.kinds.dynamodb.sdk_stream import SdkStream
 from canary.kinds.dynamodb.store import build_probed_table, renewed_secret
+from canary.kinds.runner import CheckRunner
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.counts import ResultCounts
 from canary.reporting.metrics import Metrics

@@ -21,17 +21,17 @@ from collections.abc import Callable, Container, Coroutine
 from time import monotonic
 from typing import Any
 
-from canary.kinds.checks import CheckRunner
 from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.old_items import remove_old_items
 from canary.kinds.dynamodb.store import ProbedTable
 from canary.kinds.dynamodb.table_probes import TableProber
-from canary.kinds.retry_after import pause_seconds
+from canary.kinds.runner import CheckRunner
 from canary.open_loop import OpenLoop
 from canary.reporting.recorder import ProbeResult
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import groups, phases
 from canary.schedule.schedule import Missed, Schedule, Tick
+from canary.web.retry_after import pause_seconds
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Level, OperationClass
 

@@ -9,7 +9,6 @@ import msgspec
 
 from canary.client.faults import Component
 from canary.config import CanaryConfig
-from canary.config.checks import HttpCheck
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VersionLimiter, header_text, version_text
 
 MAX_CACHED_PATHS = 10_000
@@ -50,9 +49,9 @@ class PathMap:
         self._addresses_today: dict[str, set[str]] = {}
         """For each check, its configured addresses and those seen today."""
         self._version_sources = {
-            check.name: (check.version_header, VersionLimiter())
+            check.name: (header, VersionLimiter())
             for check in config.checks
-            if isinstance(check, HttpCheck) and check.version_header
+            if (header := getattr(check, "version_header", None))
         }
         # Longest first: eu-west-node-1 is in zone eu-west, even if there is also a zone eu.
         self._zone_prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))

@@ -8,7 +8,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, SkipValidation, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
-from canary.config.checks import Address, AnyCheck
+from canary.config.checks import Address, Check
 from canary.config.names import HostAndPort, HostName, NameServer, host_and_port
 from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolConfig
 from fivenines_core.model.inventory import Inventory
@@ -183,9 +183,8 @@ class CanaryConfig(Frozen):
         "recently failed in any zone. 0 turns these probes off.",
     )
     sdk: SdkConfig = SdkConfig()
-    checks: tuple[AnyCheck, ...] = Field(
-        (), description="The HTTP, TCP, TLS, DNS and Python checks to run. See docs/reference/canary.md."
-    )
+    checks: tuple[Check, ...] = ()
+    """:class:`canary.kinds.registry.CanarySection` reads these from a file, each as its own kind."""
     access_key_id: str = "fivenines"
     secret_access_key_file: Path | None = None
     signing_region: str = "local"

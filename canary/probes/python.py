@@ -1,3 +1,29 @@
-"""Re-export :mod:`canary.kinds.python`, the interface for Python probes, under its documented path (pure)."""
+"""The interface for probes written in Python: async functions in the entry point group ``fivenines.probes`` (pure).
 
-from canary.kinds.python import *  # noqa: F403
+The function takes a :class:`ProbeContext`. It returns nothing if the target is healthy, and otherwise raises
+:class:`ProbeFailed` with its own message, or any other exception. It must not block, and it is cancelled at its
+deadline.
+"""
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+
+GROUP = "fivenines.probes"
+
+
+class ProbeFailed(Exception):
+    """The target is unhealthy. The first 200 characters of the message appear in the page."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProbeContext:
+    """The argument of a probe function. It is cancelled at ``deadline``, a ``time.monotonic()`` time."""
+
+    name: str
+    host: str
+    zone: str
+    deadline: float
+    options: Mapping[str, object] = field(default_factory=dict)
+
+
+Probe = Callable[[ProbeContext], Awaitable[object]]

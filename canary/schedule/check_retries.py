@@ -14,7 +14,7 @@ from collections.abc import Iterable
 
 from canary.client.path import format_address
 from canary.config import CanaryConfig
-from canary.config.checks import AddressedCheck, AnyCheck
+from canary.config.checks import AddressedCheck, Check
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import cells
 from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, Trigger
@@ -31,7 +31,7 @@ DEFAULT_OBJECTIVE = 0.9999
 """The objective assumed for a service that the inventory does not list."""
 
 
-def retry_settings(check: AnyCheck, config: CanaryConfig) -> RetrySettings:
+def retry_settings(check: Check, config: CanaryConfig) -> RetrySettings:
     """Return the settings of a check's retry policy."""
     name = check.service or check.name
     service = config.inventory.services.get(name) or MonitoredService(name=name, objective=DEFAULT_OBJECTIVE)
@@ -45,7 +45,7 @@ def retry_settings(check: AnyCheck, config: CanaryConfig) -> RetrySettings:
     )
 
 
-def _configured_addresses(check: AnyCheck) -> list[str]:
+def _configured_addresses(check: Check) -> list[str]:
     if not isinstance(check, AddressedCheck):
         return []
     return [format_address(ip, check.host_and_port[1]) for ip in check.addresses]
@@ -54,7 +54,7 @@ def _configured_addresses(check: AnyCheck) -> list[str]:
 class _AddressBook:
     """Tracks which checks share an address: by their configuration, or by the addresses they last connected to."""
 
-    def __init__(self, checks: Iterable[AnyCheck]) -> None:
+    def __init__(self, checks: Iterable[Check]) -> None:
         self._checks_at: dict[str, set[str]] = {}
         self._notified_at: dict[str, float] = {}
         self._configured: dict[str, list[str]] = {}

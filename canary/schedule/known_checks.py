@@ -11,7 +11,7 @@ from pathlib import Path
 
 import msgspec
 
-from canary.config.checks import AnyCheck
+from canary.config.checks import Check
 
 logger = logging.getLogger("canary")
 
@@ -27,14 +27,14 @@ class _Record(msgspec.Struct, frozen=True):
     stopped_at: float = 0.0
 
 
-def _fingerprint(check: AnyCheck) -> str:
+def _fingerprint(check: Check) -> str:
     return hashlib.sha256(check.model_dump_json(exclude_defaults=True).encode()).hexdigest()[:16]
 
 
 class KnownChecks:
     """The checks of one host's previous run, kept in the file ``path``. With None, nothing is remembered."""
 
-    def __init__(self, checks: Sequence[AnyCheck], path: Path | None) -> None:
+    def __init__(self, checks: Sequence[Check], path: Path | None) -> None:
         self._checks = checks
         self._path = path
         self._fingerprints = {check.name: _fingerprint(check) for check in checks}

@@ -9,7 +9,7 @@ import msgspec
 
 from canary.client.classify import Verdict
 from canary.client.trace import Trace
-from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck
+from canary.config.checks import Check
 from fivenines.commands.remedies import suggest_remedy
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line
@@ -26,7 +26,7 @@ class CheckResult(msgspec.Struct, frozen=True):
     ``certificate_days`` is the number of days until the server's certificate expires, if it has one.
     """
 
-    check: AnyCheck
+    check: Check
     trace: Trace
     verdict: Verdict
     certificate_days: float | None = None
@@ -59,19 +59,6 @@ class CheckResult(msgspec.Struct, frozen=True):
         return f"{phrase} ({detail}).{response} {self.remedy}"
 
 
-def check_target(check: AnyCheck) -> str:
-    """Return the check's target: a URL without secrets, a DNS query, a Python function or ``host:port``."""
-    match check:
-        case HttpCheck():
-            return without_secrets(check.url)
-        case DnsCheck():
-            return f"{check.query} {check.type}"
-        case PythonCheck():
-            return check.probe
-        case _:
-            return f"{check.host}:{check.port}"
-
-
 def format_steps(result: CheckResult) -> list[str]:
     """Return one line per step of the attempt, with its duration, then ``ok`` or the failure and a suggested fix."""
     trace, days = result.trace, result.certificate_days
@@ -82,14 +69,14 @@ def format_steps(result: CheckResult) -> list[str]:
         ("response", trace.http_ms, _describe_response(trace)),
     )
     lines = [f"  {name:<8}{ms:>7.1f} ms  {detail}".rstrip() for name, ms, detail in phases if ms is not None]
-    return [check_target(result.check), *lines, f"  FAILS   {result.problem}" if result.problem else "  ok"]
+    return [result.check.target, *lines, f"  FAILS   {result.problem}" if result.problem else "  ok"]
 
 
 def format_row(result: CheckResult) -> tuple[str, ...]:
     """Return the result as a table row: status, check name, target and details."""
     total_ms = sum(ms or 0.0 for ms in _phase_times(result.trace).values())
     details = result.problem or ", ".join(filter(None, (_describe_response(result.trace), f"{total_ms:.0f} ms")))
-    return OK if result.passed else FAILS, result.check.name, check_target(result.check), details
+    return OK if result.passed else FAILS, result.check.name, result.check.target, details
 
 
 def as_json(result: CheckResult) -> dict[str, Any]:
@@ -97,7 +84,7 @@ def as_json(result: CheckResult) -> dict[str, Any]:
     trace, verdict = result.trace, result.verdict
     return {
         "name": result.check.name,
-        "place": check_target(result.check),
+        "place": result.check.target,
         "ok": result.passed,
         "reason": verdict.reason or None,
         "detail": verdict.detail,

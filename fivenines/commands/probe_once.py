@@ -15,9 +15,12 @@ from canary.client.path import PathMap
 from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
-from canary.config.checks import AnyCheck, HttpCheck, PythonCheck, TlsCheck, parse_target
-from canary.kinds.checks import CheckRunner, load_probe
+from canary.kinds.http import HttpCheck
+from canary.kinds.registry import AnyCheck
+from canary.kinds.runner import CheckRunner
+from canary.kinds.tls import TlsCheck
 from canary.schedule.plan import Host
+from canary.web.request import parse_target
 from fivenines.commands.check_results import CheckResult
 from fivenines_core.wire.observation import Phase
 
@@ -37,8 +40,7 @@ def _setup_failure(check: AnyCheck) -> Verdict | None:
     ca_file = getattr(check, "ca_file", None)
     try:
         tls_context(str(ca_file) if ca_file else None)
-        if isinstance(check, PythonCheck):
-            load_probe(check.probe)
+        check.prepare()
     except OSError as error:
         return failed("certificate_unknown_ca", Phase.TLS, f"{ca_file}: {error.strerror}")
     except ValueError as error:

@@ -6,7 +6,8 @@ from typing import Annotated, Any
 
 import typer
 
-from canary.config.checks import HttpCheck, parse_target
+from canary.kinds.http import HttpCheck
+from canary.web.request import parse_target
 from fivenines.commands.check_results import CheckResult, format_steps
 from fivenines.commands.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.probe_once import run_checks

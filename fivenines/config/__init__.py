@@ -12,7 +12,7 @@ from typing import Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from canary.config import CanaryConfig
+from canary.kinds.registry import CanarySection
 from cfa.config import CfaConfig
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
@@ -70,7 +70,7 @@ class Config(Watched):
         description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
     )
     cluster: ClusterConfig = ClusterConfig()
-    canary: CanaryConfig = CanaryConfig()
+    canary: CanarySection = CanarySection()
     collector: CollectorConfig = CollectorConfig()
     cfa: CfaConfig = CfaConfig()
     console: ConsoleConfig = ConsoleConfig()

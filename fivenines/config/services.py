@@ -1,4 +1,4 @@
-"""Parse the ``services`` section and expand it into settings for the canaries, collector and alarm engine (pure).
+"""Parse the ``services`` section and expand it into settings for the canaries, collector and alarm engine.
 
 For example, ``shop: https://shop.example/health`` becomes an HTTP check named ``shop-health`` in ``canary.checks``,
 labelled with the service ``shop``.
@@ -15,7 +15,9 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config import RegionName
-from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck, TlsCheck
+from canary.config.checks import Address, HeaderName
+from canary.kinds.http import HttpCheck
+from canary.kinds.registry import AnyCheck
 from cfa.config.alerts import Line
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Counters, counter_settings
@@ -23,10 +25,8 @@ from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.notify import Notices
 from fivenines.config.short_checks import UNNAMED, Asked, expand_check
 from fivenines.config.slow import Slow
-from fivenines_core.model.masking import path_fingerprint, without_secrets
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-_NAME_LENGTH = 60
 _CHECK_SETTINGS = ("every", "within", "ca_file", "excerpt", "page_after", "quorum")
 GLOBAL_OBJECTIVE = 0.99999
 """The availability that the DynamoDB SLA promises for global tables."""
@@ -230,18 +230,16 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
 
 def _inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -> dict[str, Any]:
     """Return the settings that a check takes from its service or from ``defaults``, unless it sets them itself."""
-    inherited: dict[str, Any] = {
-        "cadence_seconds": check.cadence_seconds or service.every or defaults.every,
-        "deadline_seconds": check.deadline_seconds or service.within or defaults.within,
+    shared = {
+        "cadence_seconds": service.every or defaults.every,
+        "deadline_seconds": service.within or defaults.within,
+        "ca_file": service.ca_file or defaults.ca_file,
+        "addresses": service.addresses,
+        "version_header": service.version_header,
     }
-    if isinstance(check, HttpCheck | TlsCheck):
-        inherited["ca_file"] = check.ca_file or service.ca_file or defaults.ca_file
-    if isinstance(check, HttpCheck | TcpCheck) and "excerpt" not in check.model_fields_set:
+    inherited = {key: value for key, value in shared.items() if not getattr(check, key, True)}
+    if "excerpt" in type(check).model_fields.keys() - check.model_fields_set:
         inherited["excerpt"] = (service if "excerpt" in service.model_fields_set else defaults).excerpt
-    if isinstance(check, AddressedCheck) and not check.addresses:
-        inherited["addresses"] = service.addresses
-    if isinstance(check, HttpCheck) and not check.version_header:
-        inherited["version_header"] = service.version_header
     return inherited
 
 
@@ -282,25 +280,8 @@ def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
 
 
 def check_name(service: str, check: AnyCheck) -> str:
-    """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``.
-
-    Tokens in the path are left out, and a digest at the end tells apart checks that differ only in those.
-    """
-    if check.name != UNNAMED:
-        return check.name
-    digest = ""
-    match check:
-        case HttpCheck():
-            path = urlsplit(check.url).path
-            if digest := path_fingerprint(path):
-                path = without_secrets(path, anywhere=True)
-            suffix = re.sub(r"[^A-Za-z0-9._-]+", "-", path).strip("-._")
-        case TcpCheck():
-            suffix = f"tcp-{check.port}"
-        case _:
-            suffix = check.kind
-    name = f"{service}-{suffix}" if suffix else service
-    return f"{name[: _NAME_LENGTH - len(digest) - 1]}-{digest}" if digest else name[:_NAME_LENGTH]
+    """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``."""
+    return check.default_name(service) if check.name == UNNAMED else check.name
 
 
 def unique_name(name: str, used_names: dict[str, int]) -> str:

@@ -11,8 +11,7 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel
 
-from canary.config.checks import PythonCheck
-from canary.kinds.checks import load_probe
+from canary.kinds.python import PythonCheck
 from fivenines.config import Config
 from fivenines.config.shorthand import Watched
 from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
@@ -106,7 +105,7 @@ def _is_url(text: str) -> bool:
 def _check_local_file(model: BaseModel, name: str, value: str | Path) -> None:
     """Load a file or Python probe the way its component will; raise OSError or ValueError if that fails."""
     if isinstance(model, PythonCheck) and name == "probe":
-        load_probe(model.probe)
+        model.prepare()
     if not isinstance(value, Path) or not name.endswith(("_file", "_files")):
         return
     if re.match(r"\w\w+:/", str(value)):

@@ -6,12 +6,12 @@ from typing import Any
 import pytest
 
 from canary.config import CanaryConfig
-from canary.config.checks import HttpCheck
-from canary.kinds.retry_after import pause_seconds
+from canary.kinds.http import HttpCheck
 from canary.schedule.check_retries import CheckRetries
 from canary.schedule.extra_probes import Confirmer
 from canary.schedule.known_checks import KnownChecks
 from canary.schedule.plan import cells
+from canary.web.retry_after import pause_seconds
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Connection, Level, OperationClass

@@ -20,11 +20,12 @@ from canary.client.path import PathMap
 from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
-from canary.config.checks import AnyCheck, TlsCheck
-from canary.kinds import checks as checks_module
-from canary.kinds.checks import CheckRunner, load_probe
-from canary.kinds.expectations import min_days_left
-from canary.kinds.python import ProbeContext, ProbeFailed
+from canary.kinds import python as python_kind
+from canary.kinds.python import load_probe
+from canary.kinds.registry import AnyCheck, CanarySection
+from canary.kinds.runner import CheckRunner
+from canary.kinds.tls import TlsCheck, min_days_left
+from canary.probes.python import ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from fivenines_core.wire.observation import Outcome, Phase
 from tests.canary.world import FakeDns, certificate, dns_server, read_request
@@ -418,7 +419,7 @@ async def test_python_functions_pass_or_fail_with_a_reason(
 ) -> None:
     """By entry point; returns: well; raises: a reason of the bounded vocabulary and its text; too slow: cancelled."""
     offered = [SimpleNamespace(name="queue", load=lambda: function)]
-    monkeypatch.setattr(checks_module, "entry_points", lambda group: offered if group == "fivenines.probes" else [])
+    monkeypatch.setattr(python_kind, "entry_points", lambda group: offered if group == "fivenines.probes" else [])
     found, phase, trace = await run(
         check(kind="python", probe="queue", options={"answer": 42}), seconds=0.3 if function is hangs else 10.0
     )
@@ -431,7 +432,7 @@ async def test_python_functions_pass_or_fail_with_a_reason(
 
 def test_a_python_probe_that_is_not_there_or_not_async_is_refused_at_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
     """The error says which ones there are."""
-    monkeypatch.setattr(checks_module, "entry_points", lambda group: [SimpleNamespace(name="b", load=lambda: blocks)])
+    monkeypatch.setattr(python_kind, "entry_points", lambda group: [SimpleNamespace(name="b", load=lambda: blocks)])
     with pytest.raises(ValueError, match="there: b"):
         load_probe("a")
     with pytest.raises(ValueError, match="no async function"):
@@ -473,4 +474,4 @@ def test_names_are_unique_over_checks_and_endpoints() -> None:
     """Both are what a series calls its endpoint."""
     twice = {"kind": "tcp", "name": "standard", "host": "x", "port": 1}
     with pytest.raises(ValidationError, match="twice: standard"):
-        CanaryConfig.model_validate({"endpoints": [{"name": "standard", "host": "h"}], "checks": [twice]})
+        CanarySection.model_validate({"endpoints": [{"name": "standard", "host": "h"}], "checks": [twice]})

@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry
 
 from canary.client.classify import OUTCOMES
 from canary.config import CanaryConfig
-from canary.config.checks import HttpCheck
+from canary.kinds.http import HttpCheck
 from canary.reporting.metrics import Metrics
 from canary.self_check.host_health import EchoResult, SelfCheckResult, failed_checks
 from collector.ingest.uplink import NO_UPLINK

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from canary.kinds.expectations import http_problem
+from canary.web.expectations import http_problem
 from fivenines_core.wire import attributes
 from tests.canary.test_checks import check, run, site, talker
 

@@ -6,8 +6,9 @@ import pytest
 from pydantic import TypeAdapter, ValidationError
 
 from canary.config import CanaryConfig, EndpointConfig
-from canary.config.checks import AnyCheck, parse_target
 from canary.config.names import NameServer, to_ascii_name
+from canary.kinds.registry import AnyCheck
+from canary.web.request import parse_target
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from canary.client.pooled_attempt import record_failure
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
-from canary.config.checks import HttpCheck
+from canary.kinds.http import HttpCheck
 from fivenines_core.wire.observation import Phase
 from tests.canary.test_process import free_ports, running
 from tests.canary.world import collector_server, config, dns_server, store_server

@@ -4,7 +4,7 @@ import pytest
 
 from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, PathMap
 from canary.config import CanaryConfig, PathHop
-from canary.config.checks import TcpCheck
+from canary.kinds.tcp import TcpCheck
 from fivenines_core.wire.versions import VERSION_TEXT_MAX
 
 

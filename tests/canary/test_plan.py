@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canary.config import CanaryConfig, EndpointConfig
-from canary.config.checks import HttpCheck
+from canary.kinds.http import HttpCheck
 from canary.schedule.plan import (
     SINGLE_ITEM_OPERATIONS,
     Cell,

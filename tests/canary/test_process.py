@@ -19,7 +19,7 @@ from pydantic import TypeAdapter
 from canary import process
 from canary.client.classify import TIMEOUT_REASONS
 from canary.config import CanaryConfig, SdkConfig
-from canary.config.checks import AnyCheck
+from canary.kinds.registry import AnyCheck
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.world import (
     ADDRESSES,

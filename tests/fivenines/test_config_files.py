@@ -8,9 +8,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from typer.testing import CliRunner
 
-from canary.config.checks import HttpCheck
-from canary.kinds.checks import http_request
-from canary.kinds.expectations import http_problem
+from canary.kinds.http import HttpCheck
+from canary.web.exchange import http_request
+from canary.web.expectations import http_problem
 from cluster.api.certificates import ensure
 from cluster.config import ClusterConfig
 from cluster.config.topology import build

@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from canary.client.attempt import tls_context
-from canary.config.checks import HttpCheck
+from canary.kinds.http import HttpCheck
 from fivenines.cli import app
 from fivenines.config import load
 from tests.canary.world import certificate

@@ -7,24 +7,18 @@ from contextlib import suppress
 from functools import lru_cache
 from urllib.parse import unquote, unquote_plus
 
-from canary.config.checks import HttpCheck, TcpCheck, parse_target
+from canary.web.request import HttpRequest, parse_target
 from fivenines_core.model.masking import SECRET_NAME, path_tokens
 
 MIN_UNNAMED_CHARS = 8
 """A header or query value this long counts as secret whatever its name. Shorter ones are flags, such as ``deep=1``."""
 
 _PUBLIC_HEADERS = re.compile(r"(?i)accept(-\w+)?|content-\w+|cache-control|connection|host|origin|user-agent")
-_LOGIN_COMMAND = re.compile(r"(?i)\b(?:auth|pass|login)\b(.*)")
 
 
-def http_secrets(check: HttpCheck, from_files: Iterable[str]) -> tuple[str, ...]:
+def http_secrets(check: HttpRequest, from_files: Iterable[str]) -> tuple[str, ...]:
     """Return the values ``from_files``, and all that may be secret in the check's URL, headers and body."""
     return _request_secrets(check.url, tuple(check.headers.items()), check.body or "", tuple(from_files))
-
-
-def tcp_secrets(check: TcpCheck) -> list[str]:
-    """Return the arguments of the login commands that the check sends, such as Redis' ``AUTH``."""
-    return [word for arguments in _LOGIN_COMMAND.findall(check.send or "") for word in arguments.split()]
 
 
 def named_secrets(document: object, name: str = "") -> Iterator[str]:

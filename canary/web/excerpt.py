@@ -6,8 +6,8 @@ check sent and that may be secret is removed, and so is anything else that looks
 
 from collections.abc import Mapping, Sequence
 
-from canary.kinds.content_coding import decompress
-from canary.kinds.visible_text import MAX_CHARS, visible_text
+from canary.web.content_coding import decompress
+from canary.web.visible_text import MAX_CHARS, visible_text
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.attributes import response_attributes

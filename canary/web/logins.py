@@ -2,11 +2,11 @@
 
 from base64 import b64encode
 
-from canary.config.checks import HttpCheck
+from canary.web.request import HttpRequest
 from fivenines_core.io.secret_file import read_secret, read_token
 
 
-def secret_headers(check: HttpCheck) -> dict[str, str]:
+def secret_headers(check: HttpRequest) -> dict[str, str]:
     """Return the headers from the files' current contents. Raises ``ValueError`` if a file has never been usable."""
     try:
         headers = {name: read_token(file) for name, file in check.header_files.items()}
@@ -16,11 +16,11 @@ def secret_headers(check: HttpCheck) -> dict[str, str]:
             login = f"{check.username}:{read_secret(check.password_file)}"
             headers["Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
     except (OSError, ValueError) as error:
-        raise ValueError(f"the login of the check {check.name}: {error}") from error
+        raise ValueError(f"its login: {error}") from error
     return headers
 
 
-def file_secrets(check: HttpCheck) -> list[str]:
+def file_secrets(check: HttpRequest) -> list[str]:
     """Return the secrets that the check reads from files, as they are on the wire and in their files."""
     password = [read_secret(check.password_file)] if check.password_file else []
     return [*secret_headers(check).values(), *password]

@@ -1,0 +1,70 @@
+"""The ``http`` check: one HTTP request (shell)."""
+
+import re
+from typing import Any, Literal
+from urllib.parse import urlsplit
+
+from pydantic import Field
+
+from canary.client.probe import HostTools, Probe
+from canary.client.trace import Trace
+from canary.config import EndpointConfig
+from canary.config.checks import AddressedCheck, HeaderName
+from canary.kinds.kind import MAX_NAME_CHARS, Kind
+from canary.web.exchange import exchange
+from canary.web.logins import secret_headers
+from canary.web.request import METHODS, HttpRequest, expand_request, parse_target
+from fivenines_core.model.masking import path_fingerprint, without_secrets
+from fivenines_core.wire.observation import Connection
+
+
+class HttpCheck(HttpRequest, AddressedCheck, Kind):
+    """A check that sends one HTTP request. Redirects are not followed."""
+
+    schemes, keys, example = ("http", "https"), METHODS, "https://HOST/PATH"
+
+    kind: Literal["http"]
+    pooled: bool = Field(False, description="If true, the connection is reused between probes.")
+    version_header: HeaderName | None = Field(
+        None, description="The response header that holds the service's software version."
+    )
+
+    @classmethod
+    def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
+        """Expand the method's key, ``json`` and ``expect``."""
+        return expand_request(written)
+
+    def default_name(self, service: str) -> str:
+        """Return ``shop-orders`` for ``/orders``. A digest at the end stands for any tokens in the path."""
+        path = urlsplit(self.url).path
+        if digest := path_fingerprint(path):
+            path = without_secrets(path, anywhere=True)
+        suffix = re.sub(r"[^A-Za-z0-9._-]+", "-", path).strip("-._")
+        name = f"{service}-{suffix}" if suffix else service
+        return f"{name[: MAX_NAME_CHARS - len(digest) - 1]}-{digest}" if digest else name[:MAX_NAME_CHARS]
+
+    @property
+    def target(self) -> str:
+        """The URL without secrets."""
+        return without_secrets(self.url)
+
+    @property
+    def connection(self) -> Literal["fresh", "pooled"]:
+        """The connection type that the ``pooled`` setting selects."""
+        return "pooled" if self.pooled else "fresh"
+
+    def prepare(self) -> None:
+        """Read the login's files: our own missing file must not count as a failure of the service."""
+        secret_headers(self)
+
+    async def refresh(self, tools: HostTools, seconds: float) -> None:
+        """Resolve a pooled check's name again, so that a service that moves is not probed at its old address."""
+        await tools.client().refresh(self._endpoint(), seconds)
+
+    async def attempt(self, probe: Probe) -> Trace:
+        """Send the request and evaluate the response."""
+        return await exchange(probe, self, self._endpoint(), Connection.POOLED if self.pooled else Connection.FRESH)
+
+    def _endpoint(self) -> EndpointConfig:
+        url = parse_target(self.url)
+        return EndpointConfig(name=self.name, host=url.host, port=url.port, tls=url.tls, addresses=self.addresses)

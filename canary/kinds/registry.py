@@ -1,0 +1,50 @@
+"""The registry of the kinds of check (shell).
+
+A kind is one file in this folder and one line in :data:`AnyCheck`.
+"""
+
+from typing import Annotated, Any, get_args
+from urllib.parse import urlsplit
+
+from pydantic import Field
+
+from canary.config import CanaryConfig
+from canary.kinds.dns import DnsCheck
+from canary.kinds.http import HttpCheck
+from canary.kinds.kind import Kind
+from canary.kinds.python import PythonCheck
+from canary.kinds.tcp import TcpCheck
+from canary.kinds.tls import TlsCheck
+
+AnyCheck = Annotated[
+    HttpCheck
+    | TcpCheck
+    | TlsCheck
+    | DnsCheck
+    | PythonCheck,
+    Field(discriminator="kind"),
+]  # fmt: skip
+
+KINDS: dict[str, type[Kind]] = {
+    get_args(kind.model_fields["kind"].annotation)[0]: kind for kind in get_args(get_args(AnyCheck)[0])
+}
+
+
+class CanarySection(CanaryConfig):
+    """Settings of the canaries: their zones, their targets, their probe rates and their collectors."""
+
+    checks: tuple[AnyCheck, ...] = Field((), description="The checks to run. See docs/reference/canary.md.")
+
+
+def expand_shorthand(written: dict[str, Any]) -> dict[str, Any]:
+    """Return the full settings of a check in shorthand. Raises ``ValueError`` if it is of no kind."""
+    name = next((name for name, kind in KINDS.items() if not written.keys().isdisjoint(kind.keys)), None)
+    if name is None and "url" not in written:
+        raise ValueError("a check names one URL: https://HOST/PATH, {post: URL, json: …} or {url: URL, every: 10s}")
+    if name is None:
+        url = str(written["url"])
+        name = next((name for name, kind in KINDS.items() if urlsplit(url).scheme in kind.schemes), None)
+    if name is None:
+        *examples, last = (kind.example for kind in KINDS.values() if kind.schemes)
+        raise ValueError(f"{url!r} cannot be checked; write {', '.join(examples)} or {last}")
+    return {"kind": name} | KINDS[name].expand(dict(written))

@@ -1,0 +1,46 @@
+"""Run the checks of one canary host, whatever their kind (shell)."""
+
+import asyncio
+from collections.abc import Iterable
+from typing import cast
+
+from canary.client.classify import SUCCESS, Verdict
+from canary.client.network import Network
+from canary.client.probe import HostTools, Probe
+from canary.client.resolver import Resolver
+from canary.client.trace import Trace
+from canary.config.checks import Check
+from canary.kinds.kind import Kind
+from canary.schedule.plan import Host
+
+
+class CheckRunner:
+    """Runs the checks of one canary host. Raises ``ValueError`` if this machine lacks something that one needs."""
+
+    def __init__(self, checks: Iterable[Check], host: Host, network: Network, resolver: Resolver) -> None:
+        self._tools = HostTools(host.name, host.zone, network, resolver)
+        kinds = cast("list[Kind]", list(checks))
+        self._refreshed = [check for check in kinds if check.connection == "pooled"]
+        for check in kinds:
+            try:
+                check.prepare()
+            except ValueError as error:
+                raise ValueError(f"the check {check.name}: {error}") from error
+
+    async def run(
+        self, check: Check, number: int, deadline: float, address: str | None = None
+    ) -> tuple[Trace, Verdict]:
+        """Make one attempt by the monotonic ``deadline``.
+
+        ``number`` selects the address in rotation, unless ``address`` (``IP:port``) names one.
+        """
+        trace = await cast("Kind", check).attempt(Probe(self._tools, number, deadline, address))
+        return trace, trace.verdict or SUCCESS
+
+    async def refresh(self, seconds: float) -> None:
+        """Let the checks with pooled connections renew what they keep."""
+        await asyncio.gather(*(check.refresh(self._tools, seconds) for check in self._refreshed))
+
+    def close(self) -> None:
+        """Close pooled connections and sockets."""
+        self._tools.close()
