@@ -393,6 +393,7 @@ cfa:
     default: {page_after_seconds: null, quorum: null, remind_seconds: null, runbook: null, owner: null}
     services: {}                    # service → the same keys, title, and needs: [SERVICE, …]
   services: {}                      # probe interval of each service in seconds; fivenines fills this in
+  jobs: {}                          # schedule and token of each service with a heartbeat; fivenines fills this in
   removed: {}                       # services and checks removed from this file, whose incidents are closed; fivenines fills this in
 
 # The web console, which displays data from the alarm engine's HTTP API.

@@ -15,6 +15,7 @@ from cfa.config.alerts import Alerts
 from cfa.config.burn_rates import Rule, parse
 from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, check_names
 from cfa.config.fire_drill import FireDrill
+from cfa.config.jobs import JobSettings
 from cfa.config.mitigation import MitigationConfig
 from cfa.config.openslo import parse_objectives
 from cfa.config.report import ReportConfig
@@ -230,6 +231,11 @@ class CfaConfig(Frozen):
         {},
         description="Maps each service to its probe interval in seconds. It is filled in from the top-level "
         "`services` section.",
+    )
+    jobs: dict[str, JobSettings] = Field(
+        {},
+        description="Maps a service to the schedule and token of its job. It is filled in from each service's "
+        "`heartbeat`.",
     )
     inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
     """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""

@@ -27,9 +27,10 @@ class AlertProblem(NamedTuple):
 
 
 def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig) -> Inventory:
-    """Return every monitored service. Those with only a DynamoDB endpoint or counters have no checks."""
+    """Return every monitored service. Those with only a DynamoDB endpoint, counters or a job have no checks."""
     names = [
         *cfa.services,
+        *cfa.jobs,
         *(endpoint.service for endpoint in canary.endpoints if endpoint.service),
         *(counters.service for counters in collector.service_counters),
     ]
@@ -78,6 +79,7 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
         title=own.title or "",
         runbook=own.runbook or default.runbook or "",
         owner=own.owner or default.owner or "",
+        job=cfa.jobs[name].schedule(cfa.time_zone) if name in cfa.jobs else None,
     )
 
 

@@ -22,6 +22,7 @@ from cfa.config.alerts import Line
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.defaults import Defaults, Objective
+from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
 from fivenines.config.short_checks import UNNAMED, Asked, expand_check
 from fivenines.config.slow import Slow
@@ -110,6 +111,9 @@ class Service(Defaults):
     counters: Counters | None = Field(
         None, description="The request counters that the service's own servers expose. See docs/reference/servers.md."
     )
+    heartbeat: JobHeartbeat | None = Field(
+        None, description="The schedule of a job that reports each run. See docs/guide/heartbeats.md."
+    )
     notify: Notices = Field(
         (), description="The destinations for this service's incidents, in addition to those in the top-level `notify`."
     )
@@ -147,9 +151,10 @@ class Service(Defaults):
 
     @model_validator(mode="after")
     def _require_something_to_monitor(self) -> Self:
-        if not self.all_checks and not self.dynamodb and not self.counters:
+        if not self.all_checks and not self.dynamodb and not self.counters and not self.heartbeat:
             raise ValueError(
-                "there is nothing to monitor; add {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}"
+                "there is nothing to monitor; add {checks: [URL, …]}, {heartbeat: {every: 24h, …}}, {dynamodb: URL} "
+                "or {counters: {scrape: URL, …}}"
             )
         if self.replicas and not self.dynamodb:
             raise ValueError("replicas are the regions of a global table: add {dynamodb: URL}")
@@ -221,10 +226,11 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
         if definition.slow
         for table in definition.tables(name)
     }
+    jobs = {name: definition.heartbeat.settings for name, definition in services.items() if definition.heartbeat}
     return {
         "canary": {"zones": ["local"], "hosts_per_zone": 1, **probe_settings},
         "collector": {"history": {"enabled": False}, "service_counters": _service_counters(services)},
-        "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}},
+        "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}, "jobs": jobs},
     }
 
 

@@ -7,6 +7,8 @@ from traffic what is monitored, or how often.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from fivenines_core.model.job_schedule import JobSchedule
+
 BUDGET_SECONDS = 30 * 86_400.0
 DEFAULT_REMIND_SECONDS = 3_600.0
 
@@ -35,7 +37,7 @@ class MonitoredService:
     is the number of locations that must see a failure, or None for most of them. ``remind_seconds`` is 0 if pages are
     never repeated. ``needs`` names the services that it depends on directly. ``probes_per_second`` is the rate of its
     planned probes from all locations together. ``title`` is the name that people read, ``runbook`` a URL, and ``owner``
-    a team or person; each may be empty.
+    a team or person; each may be empty. ``job`` is the schedule of its heartbeat, if it has one.
     """
 
     name: str
@@ -49,6 +51,7 @@ class MonitoredService:
     title: str = ""
     runbook: str = ""
     owner: str = ""
+    job: JobSchedule | None = None
 
     @property
     def budget_failures(self) -> float:

@@ -1,0 +1,53 @@
+"""The schedule of a job that reports by heartbeat, and when its next ping is due (pure)."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from math import inf
+from zoneinfo import ZoneInfo
+
+_NICKNAMES = {
+    "@hourly": "0 * * * *",
+    "@daily": "0 0 * * *",
+    "@midnight": "0 0 * * *",
+    "@weekly": "0 0 * * 0",
+    "@monthly": "0 0 1 * *",
+    "@yearly": "0 0 1 1 *",
+    "@annually": "0 0 1 1 *",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JobSchedule:
+    """A job pings ``every_seconds``, or at the times of ``cron`` in ``time_zone``, and may be ``grace_seconds`` late."""
+
+    every_seconds: float | None = None
+    cron: str | None = None
+    time_zone: str = "UTC"
+    grace_seconds: float
+
+    def next_due(self, after: float) -> float:
+        """Return when the ping that follows one at ``after`` is due. Daylight saving is treated as in Debian's cron."""
+        if self.cron is None:
+            return after + (self.every_seconds or inf)
+        from cronsim import CronSim  # noqa: PLC0415 -- only configurations with a cron schedule load it
+
+        runs = CronSim(self.cron, datetime.fromtimestamp(after, ZoneInfo(self.time_zone)))
+        # In the hour that repeats in autumn, the first match can lie before ``after``.
+        return next((at for run in runs if (at := run.timestamp()) > after), inf)
+
+
+def validate_cron(expression: str) -> str:
+    """Return a cron expression with five fields; raise ``ValueError`` with an example if it is invalid."""
+    from cronsim import CronSim, CronSimError  # noqa: PLC0415 -- only configurations with a cron schedule load it
+
+    fields = _NICKNAMES.get(expression.strip().lower(), expression).split()
+    remedy = 'write minute, hour, day, month and weekday as in a crontab, such as "0 2 * * *"'
+    if len(fields) != 5:
+        raise ValueError(f"a cron expression has five fields, not {len(fields)}; {remedy}")
+    try:
+        next(CronSim(" ".join(fields), datetime(2000, 1, 1, tzinfo=UTC)))
+    except CronSimError as error:
+        raise ValueError(f"'{expression}' is not a cron expression ({str(error).lower()}); {remedy}") from None
+    except StopIteration:
+        raise ValueError(f"'{expression}' matches no date; {remedy}") from None
+    return " ".join(fields)
