@@ -4,6 +4,7 @@ import msgspec
 
 from canary.client.classify import Verdict, failed
 from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.steps import TimedStep
 
 
 class AttemptFailed(Exception):
@@ -39,6 +40,12 @@ class Trace(msgspec.Struct):
     """A problem that needs attention although the attempt succeeded."""
     attributes: dict[str, str] | None = None
     """An excerpt of a failed check's response (:mod:`fivenines_core.wire.attributes`)."""
+    steps: tuple[TimedStep, ...] = ()
+    """The steps of a check that has several, in order."""
+    failed_step: str | None = None
+    """The step that failed, which messages name in place of the whole check."""
+    final_url: str | None = None
+    """The last URL that redirects led to, without secrets."""
     ended: float = 0.0
     verdict: Verdict | None = None
 
