@@ -2,6 +2,8 @@
 # `fivenines up` fills in addresses, keys and folders that are null or empty here.
 # `fivenines config check` validates a file. The JSON Schema for editors is docs/fivenines.schema.json.
 
+# More files to read, such as services.d/*.yaml. Any value may hold a variable: ${NAME} or ${NAME:-default}.
+include: []
 # Where `fivenines up` keeps data, logs, certificates and secrets.
 state_dir: .fivenines
 # The IANA time zone in which times are shown, and in which reports, fire drills and maintenance are scheduled.

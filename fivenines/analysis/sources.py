@@ -8,12 +8,12 @@ from collector.ledger.file import FILE_NAME, database_path
 from fivenines.analysis.dataset import Dataset
 from fivenines.clients.records import INCIDENTS_FILE, Records
 from fivenines.config import Config, load
-from fivenines.embedded.resolved import RESOLVED, read_resolved
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
 
 
 def from_config(path: str | Path | None = None) -> Dataset:
     """Open the installation that a configuration file describes, by default ``./fivenines.yaml``, as commands do."""
-    return Dataset(Records.of(read_resolved(load(None if path is None else Path(path).expanduser()))))
+    return Dataset(Records.of(read_resolved(load(None if path is None else Path(path).expanduser(), FOR_COMMANDS))))
 
 
 def from_files(path: str | Path, *, config: str | Path | None = None) -> Dataset:
@@ -66,4 +66,4 @@ def from_collector(
 
 
 def _load(path: str | Path | None) -> Config:
-    return Config() if path is None else read_resolved(load(Path(path).expanduser()))
+    return Config() if path is None else read_resolved(load(Path(path).expanduser(), FOR_COMMANDS))

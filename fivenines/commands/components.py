@@ -10,10 +10,11 @@ import typer
 
 from canary.client.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from fivenines.commands.options import ConfigOption, fail, first_cause, load_config_or_exit, load_effective_config
+from fivenines.commands.options import ConfigOption, fail, first_cause, load_config_or_exit, print_warnings
+from fivenines.config.origin import Purpose
 from fivenines.embedded.part import configure_logging
 from fivenines.embedded.reloading import Reloader
-from fivenines.embedded.resolved import read_resolved
+from fivenines.embedded.resolved import read_resolved, saved_variables
 from fivenines.embedded.single import serve
 
 cluster = typer.Typer(
@@ -56,7 +57,7 @@ def run_cluster(zone: ZoneOption, config: ConfigOption = None, region: RegionOpt
 
     Example: fivenines cluster run --zone az1 --config fivenines.yaml
     """
-    reloader = _make_reloader(config)
+    reloader = _make_reloader(config, "cluster")
     if region is not None and region not in (regions := reloader.config.cluster.region_names):
         fail(f"No region '{region}'. Configured: {', '.join(regions)}.")
     if zone == "dns":
@@ -71,7 +72,7 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
 
     Example: fivenines canary run --zone az1 --config fivenines.yaml
     """
-    reloader = _make_reloader(config)
+    reloader = _make_reloader(config, "canary")
     _check_zone(zone, reloader.config.canary.zones)
     if not reloader.config.canary.endpoints and not reloader.config.canary.checks:
         fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
@@ -84,7 +85,7 @@ def run_collector(config: ConfigOption = None) -> None:
 
     Example: fivenines collector run --config fivenines.yaml
     """
-    _serve("collector", _make_reloader(config), None)
+    _serve("collector", _make_reloader(config, "collector"), None)
 
 
 @cfa.command("run")
@@ -93,7 +94,7 @@ def run_cfa(config: ConfigOption = None) -> None:
 
     Example: fivenines cfa run --config fivenines.yaml
     """
-    _serve("cfa", _make_reloader(config), None)
+    _serve("cfa", _make_reloader(config, "cfa"), None)
 
 
 @console.command("run")
@@ -102,20 +103,21 @@ def run_console(config: ConfigOption = None) -> None:
 
     Example: fivenines console run --config fivenines.yaml
     """
-    _serve("console", _make_reloader(config), None)
+    _serve("console", _make_reloader(config, "console"), None)
 
 
-def _make_reloader(path: Path | None) -> Reloader:
-    """Load the configuration and return a reloader for it.
+def _make_reloader(path: Path | None, section: str) -> Reloader:
+    """Load the configuration, with the variables that ``section`` needs, and return a reloader for it.
 
     A file given with ``--config`` is used as written. Without that option, the addresses and secrets that an earlier
     ``fivenines up`` filled in are used too.
     """
-    return (
-        Reloader(load_effective_config(None), None, read_resolved)
-        if path is None
-        else Reloader(load_config_or_exit(path), path)
-    )
+    purpose = Purpose((section,), None if path else saved_variables)
+    config = load_config_or_exit(path, purpose=purpose)
+    print_warnings(config.origin.warnings)
+    if path is None:
+        return Reloader(read_resolved(config), None, read_resolved, purpose=purpose)
+    return Reloader(config, path, purpose=purpose)
 
 
 def _serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:

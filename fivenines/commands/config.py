@@ -8,14 +8,14 @@ import typer
 
 from cfa.delivery.destinations.by_apprise import MissingPackage
 from fivenines.commands.check_results import FAILS
-from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json
+from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.options_operators import operator_name
 from fivenines.commands.preflight import PreflightResults, run_preflight
 from fivenines.commands.progress import spinner
-from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, json_schema, parse, read_config_text
+from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, json_schema, load
+from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines_core.io.validation_errors import format_error_list
-from fivenines_core.io.yaml_tree import parse_document
 
 app = typer.Typer(
     help="Check or reload the configuration file, or print its schema.\n\nExample: fivenines config check --config fivenines.yaml",
@@ -36,7 +36,7 @@ FilesOption = Annotated[
     typer.Option(
         "--files-of",
         metavar="SECTION",
-        help="Check only the secrets and certificates of this section, such as canary, or 'none' to skip them all. Repeatable.",
+        help="Check only the secrets, certificates and variables of this section, such as canary, or 'none' to skip them all. Repeatable.",
     ),
 ]
 
@@ -59,17 +59,21 @@ def check(
     path = config or default_file()
     if not config and all(candidate.exists() for candidate in DEFAULT_FILES):
         typer.echo(f"{DEFAULT_FILES[1]} is not read, because {DEFAULT_FILES[0]} is there too.", err=True)
-    loaded, problems = _validate(path, sections) if path else (Config(), "")
+    loaded, problems = _validate(path, sections, asks=asks) if path else (Config(), "")
+    origin = (loaded or Config()).origin
+    print_warnings(warnings := [*origin.warnings, *origin.unset])
     if problems:
         typer.echo(problems + (REMOTE_FILES_HINT if loaded and "cannot be read" in problems else ""), err=True)
     with spinner("testing checks, servers and destinations"):
         results = asyncio.run(_run_preflight(loaded)) if asks and loaded else PreflightResults()
     if as_json:
-        file = str(path) if path else None
-        print_json({"valid": not problems, "file": file, "problems": problems.splitlines(), **results.as_json()})
+        files = {"file": str(path) if path else None, "included": origin.included}
+        findings = {"problems": problems.splitlines(), "warnings": warnings}
+        print_json({"valid": not problems, **files, **findings, **results.as_json()})
     elif loaded:
         if not problems:
-            typer.echo(f"Configuration valid: {path}" if path else "No fivenines.yaml here: the defaults apply.")
+            names = ", ".join(map(str, (path, *origin.included)))
+            typer.echo(f"Configuration valid: {names}" if path else "No fivenines.yaml here: the defaults apply.")
         if path and loaded == Config():
             typer.echo("It changes none of the defaults.")
         if asks:
@@ -80,14 +84,13 @@ def check(
         raise typer.Exit(USAGE)
 
 
-def _validate(path: Path, files_of: list[str]) -> tuple[Config | None, str]:
+def _validate(path: Path, files_of: list[str], *, asks: bool) -> tuple[Config | None, str]:
     """Return the configuration, or None if it does not load, and its problems as text."""
     try:
-        text = read_config_text(path)
-        config = parse(text, str(path))
+        config = load(path, EVERYTHING if asks else Purpose(needs=files_of))
     except ConfigError as error:
         return None, str(error)
-    return config, format_error_list(find_problems(config, parse_document(text, str(path)), files_of))
+    return config, format_error_list(find_problems(config, files_of))
 
 
 async def _run_preflight(config: Config) -> PreflightResults:

@@ -6,6 +6,7 @@ from typing import Annotated
 import typer
 
 from fivenines.commands.options import FINDING, ConfigOption, fail, load_config_or_exit
+from fivenines.config.origin import Purpose
 
 app = typer.Typer(
     help="Generate, check and upload Grafana dashboards.\n\nExample: fivenines dashboards push", no_args_is_help=True
@@ -56,7 +57,7 @@ def push(config: ConfigOption = None) -> None:
     from dashboards.grafana import push as push_boards  # noqa: PLC0415
 
     try:
-        for line in push_boards(load_config_or_exit(config).grafana):
+        for line in push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana):
             typer.echo(line)
     except GrafanaError as error:
         fail(f"fivenines dashboards push: {error}")

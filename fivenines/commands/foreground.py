@@ -19,10 +19,11 @@ from rich.console import Console
 from rich.live import Live
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
-from fivenines.commands.options import load_config_or_exit
+from fivenines.commands.options import load_config_or_exit, print_warnings
 from fivenines.commands.region_status import render_regions
 from fivenines.commands.status import render_screen
 from fivenines.config import Config
+from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader
 
@@ -40,7 +41,9 @@ def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
     def amend(config: Config) -> Config:
         return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
 
-    return Reloader(load_config_or_exit(path, state_dir), path, amend, print_progress)
+    config = load_config_or_exit(path, state_dir, EVERYTHING)
+    print_warnings(config.origin.warnings)
+    return Reloader(config, path, amend, print_progress)
 
 
 async def run_in_foreground(

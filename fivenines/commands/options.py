@@ -2,6 +2,7 @@
 
 import json
 import sys
+from collections.abc import Iterable
 from contextvars import ContextVar
 from pathlib import Path
 from typing import Annotated, Any, NoReturn
@@ -9,8 +10,9 @@ from typing import Annotated, Any, NoReturn
 import typer
 
 from fivenines.config import Config, ConfigError, load
+from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
-from fivenines.embedded.resolved import read_resolved
+from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
 
 ConfigOption = Annotated[
     Path | None,
@@ -50,13 +52,19 @@ def fail(message: str, status: int = USAGE) -> NoReturn:
     raise typer.Exit(status)
 
 
-def load_config_or_exit(path: Path | None, state_dir: Path | None = None) -> Config:
+def load_config_or_exit(path: Path | None, state_dir: Path | None = None, purpose: Purpose = FOR_COMMANDS) -> Config:
     """Load the configuration, optionally overriding ``state_dir``; if it is invalid, print each problem and exit 2."""
     try:
-        config = load(path)
+        config = load(path, purpose)
     except ConfigError as error:
         fail(str(error))
     return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
+
+
+def print_warnings(warnings: Iterable[str]) -> None:
+    """Print warnings about the configuration on standard error."""
+    for warning in warnings:
+        typer.echo(f"warning: {warning}", err=True)
 
 
 def first_cause(error: BaseException) -> BaseException:

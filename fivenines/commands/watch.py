@@ -19,6 +19,7 @@ from fivenines.config.defaults import Defaults
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import candidate_urls, service_name_from_url
+from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 
@@ -216,7 +217,7 @@ def _update_config_file(
     try:
         text = read_config_text(path) if path.exists() else ""
         result = add_to_config(text, services, notify, settings)
-        parse(result, str(path))
+        parse(result, str(path), FOR_COMMANDS)
     except NotEditable as error:
         lines = add_to_config("", services, notify, settings)
         fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{lines}")

@@ -10,20 +10,23 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Self
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
 
 from canary.kinds.registry import CanarySection
 from cfa.config import CfaConfig
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from dashboards.config import ConsoleConfig, GrafanaConfig
+from fivenines.config.doubts import doubts
+from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory
+from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.shorthand import Watched, expand_shorthand
+from fivenines.config.source import DEFAULT_STATE_DIR, Source
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
-from fivenines_core.io.validation_errors import explain_errors
-from fivenines_core.io.yaml_tree import parse_document
-from fivenines_core.io.yaml_values import shape_of, values_of, with_units
+from fivenines_core.io.validation_errors import explain_errors, format_error_list
+from fivenines_core.io.yaml_values import shape_of, with_units
 
 DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 
@@ -65,8 +68,15 @@ class TrafficConfig(BaseModel):
 class Config(Watched):
     """The complete configuration. ``services`` and ``notify`` are shorthand for settings in the other sections."""
 
+    model_config = ConfigDict(json_schema_extra={"patternProperties": {f"^{EXTENSION_PREFIX}": {}}})
+
+    include: str | tuple[str, ...] = Field(
+        (),
+        exclude=True,  # the files are merged before validation
+        description="More configuration files to read, such as services.d/*.yaml, relative to this file.",
+    )
     state_dir: Path = Field(
-        Path(".fivenines"),
+        DEFAULT_STATE_DIR,
         description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
     )
     cluster: ClusterConfig = ClusterConfig()
@@ -76,6 +86,13 @@ class Config(Watched):
     console: ConsoleConfig = ConsoleConfig()
     grafana: GrafanaConfig = GrafanaConfig()
     traffic: TrafficConfig = TrafficConfig()
+
+    _origin: Origin = PrivateAttr(Origin())
+
+    @property
+    def origin(self) -> Origin:
+        """The files and variables that this configuration was read from, and the warnings about them."""
+        return self._origin
 
     def with_inventory(self) -> Self:
         """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
@@ -93,10 +110,10 @@ def default_file() -> Path | None:
     return next((path for path in DEFAULT_FILES if path.exists() or path.is_symlink()), None)
 
 
-def load(path: Path | None) -> Config:
+def load(path: Path | None, purpose: Purpose = EVERYTHING) -> Config:
     """Load ``path``; without a path, load the file in the current directory, or else use the defaults."""
     path = path or default_file()
-    return parse(read_config_text(path), str(path)) if path else Config()
+    return parse(read_config_text(path), str(path), purpose) if path else Config()
 
 
 def read_config_text(path: Path) -> str:
@@ -107,20 +124,30 @@ def read_config_text(path: Path) -> str:
         raise ConfigError(str(error)) from error
 
 
-def parse(text: str, name: str) -> Config:
-    """Parse and validate ``text``; raise :class:`ConfigError`, whose messages call the file ``name``."""
-    shape = shape_of(Config)
+def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
+    """Parse and validate ``text`` as the content of the file ``name``; raise :class:`ConfigError` if it is invalid."""
     try:
-        tree = parse_document(text, name)
-        config = Config.model_validate_json(json.dumps(expand_shorthand(values_of(tree, shape)), default=str))
+        source = Source(text, name, purpose)
     except FileError as error:
         raise ConfigError(str(error)) from error
-    except ValidationError as error:
-        raise ConfigError(explain_errors(error.errors(), tree, shape)) from None  # pydantic's message shows every value
-    config = config.with_inventory()
+    if source.problems:
+        raise ConfigError(format_error_list(source.problems))
+    config = _validate(source).with_inventory()
     if errors := list(_alert_errors(config)):
-        raise ConfigError(explain_errors(errors, tree, shape))
+        raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
+    config._origin = source.origin(doubts(source.tree, config.cfa))
     return config
+
+
+def _validate(source: Source) -> Config:
+    shape = shape_of(Config)
+    while True:
+        try:
+            return Config.model_validate_json(json.dumps(expand_shorthand(source.values(shape)), default=str))
+        except ValidationError as error:
+            if not source.try_other_stand_ins(problem["loc"] for problem in error.errors()):
+                lines = explain_errors(error.errors(), source.tree, shape).splitlines()
+                raise ConfigError("\n".join(source.problems or lines)) from None  # pydantic's message shows every value
 
 
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:

@@ -24,7 +24,7 @@ from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
-from fivenines.config.short_checks import UNNAMED, Asked, expand_check
+from fivenines.config.short_checks import TARGET_KEYS, UNNAMED, Asked, expand_check
 from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
@@ -42,7 +42,14 @@ def _validate_service_name(name: str) -> str:
 def _expand_service(value: Any) -> Any:
     if not value:
         raise ValueError("a service is a URL, or has checks: {objective: 99.9 %, checks: [URL, …]}, or {dynamodb: URL}")
-    return value if isinstance(value, dict) else {"checks": value}
+    if not isinstance(value, dict):
+        return {"checks": value}
+    if "checks" in value or value.keys().isdisjoint(TARGET_KEYS):
+        return value
+    check = {key: value[key] for key in value if key not in Service.model_fields or key == "url"}
+    if check.keys() == {"url"}:
+        return value
+    return {key: value[key] for key in value if key not in check} | {"checks": [check]}
 
 
 def _as_list(value: Any) -> Any:

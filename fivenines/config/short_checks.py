@@ -8,11 +8,14 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
-from canary.kinds.registry import expand_shorthand
+from canary.kinds.registry import KINDS, expand_shorthand
 from fivenines.config.durations import parse_seconds
 
 UNNAMED = "unnamed"
 """Placeholder name of a check; it is replaced by one derived from the service's name and the URL's path."""
+
+TARGET_KEYS = ("url", *(key for kind in KINDS.values() for key in kind.keys))
+"""The keys that say what a check probes."""
 
 
 class Asked(BaseModel):

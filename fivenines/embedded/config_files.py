@@ -14,31 +14,31 @@ from pydantic import BaseModel
 from canary.kinds.python import PythonCheck
 from fivenines.config import Config
 from fivenines.config.shorthand import Watched
+from fivenines.config.variable_needs import is_stand_in
 from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
 from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.io.yaml_tree import Node
 from fivenines_core.io.yaml_values import expand_home
 
-SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir"))
+SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir", "include"))
 _URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
 _MAY_BE_PATHS = ("collector.history.", "cfa.destinations.")
 _MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"}
 
 
-def find_problems(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[str]:
+def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
     """Yield ``file:line: key: problem`` for each problem.
 
-    ``tree`` is the parsed YAML file, which supplies the line numbers. Files that the settings name are read only for
-    the sections in ``files_of``.
+    Files that the settings name are read only for the sections in ``files_of``.
     """
-    lines_by_value: dict[Path, dict[str, int]] = {}
-    for keys, leaf in tree.leaves():
-        lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
+    lines_by_value: dict[Path, dict[str, Node]] = {}
+    for keys, leaf in config.origin.tree.leaves():
+        lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf
     for section in SECTIONS:
         for setting_key, model, name, value in _walk_settings(getattr(config, section), section):
             key, bad_value = setting_key, value
             try:
-                if isinstance(value, str):
+                if isinstance(value, str) and not (config.origin.unset and is_stand_in(value)):
                     _check_text(setting_key, name, value)
                 if section in files_of and not _is_generated_later(value, config):
                     _check_local_file(model, name, value)
@@ -52,9 +52,9 @@ def find_problems(config: Config, tree: Node, files_of: Collection[str]) -> Iter
                 problem = str(error)
             else:
                 continue
-            lines = lines_by_value.get(Path(bad_value), {key: 1})
+            lines = lines_by_value.get(Path(bad_value), {key: config.origin.tree})
             key = key if key in lines else next(iter(lines))  # it may be written under services or notify
-            yield f"{tree.file}:{lines[key]}: {key}: {problem}"
+            yield f"{lines[key].file}:{lines[key].line}: {key}: {problem}"
 
 
 def _walk_settings(model: BaseModel, prefix: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:

@@ -22,6 +22,7 @@ from prometheus_client import CollectorRegistry, disable_created_metrics
 from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
+from fivenines.embedded.resolved import saved_variables
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.model.masking import without_secrets
 
@@ -147,6 +148,7 @@ def main() -> int:
     except ConfigError as error:
         print(error, file=sys.stderr)
         return 2
+    saved_variables(config.state_dir)  # the resolved file does not say which of its values are secret
     last_reload_gauge().set_function(lambda: not (config.state_dir / RELOAD_REJECTED_FILE).exists())
     serve(arguments.kind, config, arguments.zone, arguments.parent_pipe)
     return 0

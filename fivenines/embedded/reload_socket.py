@@ -44,13 +44,14 @@ class ReloadOutcome(msgspec.Struct, frozen=True):
     changed: list[str] = []
     restarted: list[str] = []
     problems: list[str] = []
+    warnings: list[str] = []
 
     def __str__(self) -> str:
         if self.problems:
             return "\n  ".join([f"{self.process}: reload refused; the old settings still run.", *self.problems])
-        if not self.changed:
-            return f"{self.process}: nothing changed."
-        return f"{self.process}: took up {', '.join(self.changed)}; restarted {', '.join(self.restarted) or 'nothing'}."
+        applied = f"reloaded {', '.join(self.changed)}; restarted {', '.join(self.restarted) or 'nothing'}"
+        summary = f"{self.process}: {applied if self.changed else 'nothing changed'}."
+        return "\n  warning: ".join([summary, *self.warnings])
 
 
 @contextlib.asynccontextmanager

@@ -26,12 +26,12 @@ from fivenines.config.changes import (
     monitored_scopes,
     renamed_destination_problems,
 )
+from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded import preflight
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.io.yaml_tree import parse_document
 
 logger = logging.getLogger("fivenines")
 
@@ -98,7 +98,9 @@ class Reloader:
         path: Path | None,
         amend: Callable[[Config], Config] = lambda config: config,
         say: Callable[[str], None] | None = None,
+        purpose: Purpose = EVERYTHING,
     ) -> None:
+        self._purpose = purpose
         self.config, self._settings = config, comparable_settings(config)
         self._path = path or default_file() or Path("fivenines.yaml")
         self._apply_overrides, self._print_progress = amend, say
@@ -167,7 +169,7 @@ class Reloader:
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config, self._settings = new_config, comparable_settings(new_config)
-            return ReloadOutcome(runner.name, os.getpid(), keys, restarted)
+            return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=list(new_config.origin.warnings))
         gc.collect()  # closes the files and locks of a partly constructed component
         await _restart_sections(runner, new_config, self.config, sections, rollback=True)
         raise ReloadRejected(reason)
@@ -176,8 +178,8 @@ class Reloader:
         """Validate the file; return its configuration, the relevant changed keys, and the sections to restart."""
         from fivenines.embedded.config_files import find_problems  # noqa: PLC0415 -- imports the canary package
 
-        text, name = read_config_text(self._path), str(self._path)
-        new_config = self._apply_overrides(parse(text, name))
+        text = read_config_text(self._path)
+        new_config = self._apply_overrides(parse(text, str(self._path), self._purpose))
         if not text.strip():
             raise ConfigError(f"{self._path} is empty; is it still being written?")
         old, new = runner.resolve(self.config), runner.resolve(new_config)
@@ -200,7 +202,7 @@ class Reloader:
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
-        if problems := list(find_problems(new_config, parse_document(text, name), sections)):
+        if problems := list(find_problems(new_config, sections)):
             raise ReloadRejected("\n".join(problems))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         return new_config, keys if sections else [], sections

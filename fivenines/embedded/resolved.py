@@ -10,9 +10,13 @@ from pathlib import Path
 
 from fivenines.config import Config, load
 from fivenines.config.check_names import Settings
+from fivenines.config.origin import Purpose
 from fivenines.config.shorthand import Watched
+from fivenines.config.variable_needs import COMMANDS
+from fivenines.config.variables import escape_variables
+from fivenines_core.model.masking import Secret, register_secrets
 
-RESOLVED, GIVEN = "resolved.json", "given.json"
+RESOLVED, GIVEN, VARIABLES = "resolved.json", "given.json", "variables.json"
 SHORTHAND_SECTIONS = set(Watched.model_fields)
 
 
@@ -20,9 +24,14 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
     """Save both the resolved configuration and the user's own (``given``), from which it was derived.
 
     The resolved file omits the shorthand sections, such as ``services``, because they have already been expanded into
-    the others.
+    the others. The values of variables are saved for commands that run in a shell without them.
     """
-    _write_private(state_dir / RESOLVED, resolved.model_dump_json(indent=1, exclude=SHORTHAND_SECTIONS))
+    origin, values = given.origin, json.loads(resolved.model_dump_json(exclude=SHORTHAND_SECTIONS))
+    if origin.variables:
+        _write_private(state_dir / VARIABLES, json.dumps({"values": origin.variables, "secrets": origin.secrets}))
+    else:
+        (state_dir / VARIABLES).unlink(missing_ok=True)
+    _write_private(state_dir / RESOLVED, json.dumps(escape_variables(values), indent=1, ensure_ascii=False))
     _write_private(state_dir / GIVEN, _serialize(given))
 
 
@@ -43,7 +52,21 @@ def read_resolved(config: Config) -> Config:
         same = (config.state_dir / GIVEN).read_text(encoding="utf-8") == _serialize(config)
     except (FileNotFoundError, PermissionError):  # missing, or owned by another user
         return config
-    return load(config.state_dir / RESOLVED) if same else config
+    return load(config.state_dir / RESOLVED, Purpose(needs=())) if same else config
+
+
+def saved_variables(state_dir: Path) -> dict[str, str]:
+    """Return the variables with which ``up`` last ran here, if this user may read them, and mask their secrets."""
+    try:
+        saved = json.loads((state_dir / VARIABLES).read_bytes())
+        register_secrets(Secret(*secret) for secret in saved["secrets"])
+        return dict(saved["values"])
+    except (OSError, ValueError, KeyError, TypeError):
+        return {}
+
+
+FOR_COMMANDS = Purpose((COMMANDS,), saved_variables)
+"""For ``status`` and the other commands that only talk to running components or read their data."""
 
 
 def saved_checks(state_dir: Path) -> list[Settings]:

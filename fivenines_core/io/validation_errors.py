@@ -2,13 +2,13 @@
 
 import difflib
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_tree import KeyPath, Node
 from fivenines_core.io.yaml_values import SchemaShape
-from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.masking import MIN_EMBEDDED_CHARS, without_secrets
 
 MAX_ERRORS_SHOWN = 20
 _MESSAGES = {
@@ -46,6 +46,16 @@ _KEYS_OF_OTHER_TOOLS = {
     "status": ("expect_status",),
 }
 """Keys that other monitoring tools use, mapped to our equivalents."""
+_URL_KEYS = ("url", "get", "head", "options", "post", "put", "patch", "delete")
+_SHORTHAND_KEYS = {
+    "cadence_seconds": ("every",),
+    "deadline_seconds": ("within",),
+    "expect_status": ("status", "expect"),
+    "body": ("json", "form"),
+    **dict.fromkeys(("expect_json", "expect_body", "expect_answers"), ("expect",)),
+    **dict.fromkeys(("url", "host", "port"), _URL_KEYS),
+}
+"""The keys under ``services`` from which a check's setting may come."""
 
 
 def format_error_list(lines: Iterable[str]) -> str:
@@ -64,25 +74,54 @@ def explain_errors(errors: Sequence[Mapping[str, Any]], tree: Node, shape: Schem
     return format_error_list(_format_error(error, tree, shape) for error in relevant)
 
 
-def _format_error(error: Mapping[str, Any], node: Node, shape: SchemaShape) -> str:
-    """Format one error, skipping location parts that are not in the file, such as a union's tag."""
-    line, parent, keys = node.line, shape, []
-    for part in error["loc"]:
-        if isinstance(node.value, dict) and part in node.value:
-            line, node = node.key_lines[part], node.value[part]
+def locate(location: Iterable[str | int], node: Node) -> tuple[KeyPath, Node, int]:
+    """Follow an error's location through the file, and return the keys, the node and the line that it reaches.
+
+    Parts that the user did not write, such as a union's tag, are skipped. For a setting that was written in shorthand,
+    the shorthand's key is followed.
+    """
+    line, keys = node.line, []
+    for part in location:
+        key: str | int | None = part
+        if isinstance(node.value, dict) and isinstance(part, str):
+            if (key := written_key(part, node.value)) is None:
+                continue
+            line, node = node.key_lines[key], node.value[key]
         elif isinstance(node.value, list) and isinstance(part, int) and part < len(node.value):
             line, node = node.value[part].line, node.value[part]
         else:
             continue
-        parent, shape = shape, shape.child(part)
-        keys.append(part)
+        keys.append(key or part)
+    return tuple(keys), node, line
+
+
+def written_key(setting: str, keys: Container[str]) -> str | None:
+    """Return the key among ``keys`` that is ``setting`` or its shorthand."""
+    return next((key for key in (setting, *_SHORTHAND_KEYS.get(setting, ())) if key in keys), None)
+
+
+def _format_error(error: Mapping[str, Any], tree: Node, shape: SchemaShape) -> str:
+    path, node, line = locate(error["loc"], tree)
+    parent, keys = shape, list(path)
+    for key in path:
+        parent, shape = shape, shape.child(key)
     if error["type"] == "missing":
         keys.append(error["loc"][-1])
     if error["type"] == "extra_forbidden":
         message = f"no such key{_suggest_key(str(error['loc'][-1]), parent.keys_of(error['loc']))}"
     else:
-        message = _error_message(error, shape)
+        message = _with_variables_as_written(_error_message(error, shape), node)
     return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), message)))
+
+
+def _with_variables_as_written(message: str, node: Node) -> str:
+    """Put ``${NAME}`` where the message repeats a variable's value, and name the variables of a single value."""
+    filled = {name: value for _, leaf in node.leaves() for name, value in (leaf.filled or {}).items() if value}
+    for name, value in sorted(filled.items(), key=lambda item: -len(item[1])):
+        if node.filled or len(value) >= MIN_EMBEDDED_CHARS:
+            spellings = "|".join(map(re.escape, (repr(value)[1:-1], value)))
+            message = re.sub(rf"(?<![\w.])(?:{spellings})(?!\w)", f"${{{name}}}", message)
+    return f"{message} (check the variable {' and '.join(node.filled)})" if node.filled else message
 
 
 def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:

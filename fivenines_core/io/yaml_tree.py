@@ -14,6 +14,9 @@ import yaml
 
 from fivenines_core.io.encodings import FileError
 
+KeyPath = tuple[str | int, ...]
+"""The keys and list positions that lead to a value."""
+
 MAX_DEPTH = 64
 _FAST_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _UNICODE_SPACE = re.compile("[\xa0\u2000-\u200a\u202f\u3000]")
@@ -26,7 +29,7 @@ class Node:
     """A YAML mapping, list or scalar with its file and line.
 
     ``plain`` marks an unquoted scalar, which may also be a number. ``size`` and ``depth`` measure the subtree, to limit
-    alias expansion.
+    alias expansion. ``filled`` has the variables whose values were put into a scalar.
     """
 
     file: str
@@ -36,6 +39,11 @@ class Node:
     key_lines: dict[str, int] = field(default_factory=dict)
     size: int = 1
     depth: int = 1
+    filled: dict[str, str] | None = None
+
+    def message(self, path: KeyPath, text: str) -> str:
+        """Return ``file:line: key: text`` for this node, which lies at ``path``."""
+        return f"{self.file}:{self.line}: {'.'.join(map(str, path))}: {text}"
 
     def error(self, problem: str, remedy: str) -> FileError:
         """Return a :class:`FileError` at this node's line, for the caller to raise."""
@@ -75,7 +83,7 @@ class Node:
             return None
         return child.get(*below) if below else child
 
-    def leaves(self, *at: str | int) -> "Iterator[tuple[tuple[str | int, ...], Node]]":
+    def leaves(self, *at: str | int) -> "Iterator[tuple[KeyPath, Node]]":
         """Yield every scalar under this node with the path of keys that leads to it."""
         if isinstance(self.value, str):
             yield at, self
@@ -137,6 +145,8 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
     remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ or %"
     if "escape" in str(error.problem) or "hex" in str(error.problem):
         remedy = "put a value with backslashes in single quotes"
+    elif "${" in written:
+        remedy = "within […] or {…}, put a value with ${NAME} in quotes"
     within = f" in what begins on line {begun}" if begun != line else ""
     return FileError(file, line, f"not YAML: {error.problem}{within}; {remedy}")
 

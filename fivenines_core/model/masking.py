@@ -1,10 +1,15 @@
-"""Remove secrets from any text that people or other systems see: messages, names, labels and logs (pure)."""
+"""Remove secrets from any text that people or other systems see: messages, names, labels and logs (pure).
+
+Secrets are recognized by their place and shape, or named by the caller. Those that the configuration took from the
+environment are registered once for the whole process, so that no caller can forget them.
+"""
 
 import hashlib
 import html
 import json
 import re
 from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 from urllib.parse import quote, quote_plus, unquote
 
 from fivenines_core.model.tokens import Span, token_spans
@@ -35,6 +40,29 @@ _ASSIGNED = re.compile(
 )
 
 
+class Secret(NamedTuple):
+    """A value to mask wherever it occurs, or only where it follows the text ``after``."""
+
+    value: str
+    after: str = ""
+
+
+_registered: dict[Secret, tuple[tuple[str, re.Pattern[str]], ...]] = {}
+"""The spellings of each secret, in lower case and as a pattern whose group is the part to mask."""
+
+
+def register_secrets(secrets: Iterable[Secret]) -> None:
+    """Mask these secrets too in every later call of :func:`without_secrets`."""
+    for secret in secrets:
+        spellings = _spellings(secret.value) - {""}
+        _registered[secret] = tuple((text.lower(), _pattern(text, secret.after)) for text in spellings)
+
+
+def forget_secrets() -> None:
+    """Undo all calls of :func:`register_secrets`."""
+    _registered.clear()
+
+
 def without_secrets(text: str, secrets: Iterable[str] = (), *, anywhere: bool = False) -> str:
     """Return the text without ``secrets``, and without the login, query and token-like path parts of any URL in it.
 
@@ -42,7 +70,8 @@ def without_secrets(text: str, secrets: Iterable[str] = (), *, anywhere: bool = 
     service, but not for our own messages, whose ids would look like tokens.
     """
     text = _LONG_WORD.sub("…", text)
-    spans = [*_secret_spans(text, secrets), *(_foreign_spans(text) if anywhere else _path_spans(text))]
+    spans = [*_secret_spans(text, secrets), *_registered_spans(text)]
+    spans += _foreign_spans(text) if anywhere else _path_spans(text)
     return _QUERY.sub(r"\1\2…", _LOGIN.sub("…@", _mask(text, spans)))
 
 
@@ -68,8 +97,22 @@ def _foreign_spans(text: str) -> Iterator[Span]:
 
 def _secret_spans(text: str, secrets: Iterable[str]) -> Iterator[Span]:
     for value in {spelling for secret in secrets for spelling in _spellings(secret)} - {""}:
-        pattern = re.escape(value) if len(value) >= MIN_EMBEDDED_CHARS else rf"(?<!\w){re.escape(value)}(?!\w)"
-        yield from (match.span() for match in re.finditer(pattern, text, re.IGNORECASE))
+        yield from (match.span(1) for match in _pattern(value).finditer(text))
+
+
+def _registered_spans(text: str) -> Iterator[Span]:
+    lowered = text.lower()
+    for spellings in tuple(_registered.values()):  # a reload may add to them in another thread
+        for value, pattern in spellings:
+            if value in lowered:
+                yield from (match.span(1) for match in pattern.finditer(text))
+
+
+def _pattern(value: str, after: str = "") -> re.Pattern[str]:
+    is_short = len(value) < MIN_EMBEDDED_CHARS
+    start = re.escape(after) or (r"(?<!\w)" if is_short else "")
+    end = r"(?!\w)" if is_short or after else ""
+    return re.compile(f"{start}({re.escape(value)}){end}", re.IGNORECASE)
 
 
 def _spellings(secret: str) -> set[str]:

@@ -154,7 +154,7 @@ def test_when_the_active_machine_is_cut_off_the_page_comes_from_the_other(tmp_pa
         until(lambda: "till" in active.run(f"{install}{status.strip()} || true"))
         assert "standby" in standby.run(f"{install}{status.strip()} 2>&1 || true")
         change = "sed -i 's/^cfa:/&\\n  false_pages_per_year: 2/' /etc/fivenines/fivenines.yaml\n"
-        assert "cfa: took up cfa.false_pages_per_year" in standby.run(shells[standby.name] + change + reload)
+        assert "cfa: reloaded cfa.false_pages_per_year" in standby.run(shells[standby.name] + change + reload)
         assert pages() == []
 
         world.run(f"ip link set {active.name} nomaster; touch broken")

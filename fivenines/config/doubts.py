@@ -1,0 +1,59 @@
+"""Find values that are well-formed but probably not what was meant (pure)."""
+
+import re
+from collections.abc import Iterator
+
+from cfa.config import CfaConfig
+from fivenines.config.variables import is_literal
+from fivenines_core.io.validation_errors import locate
+from fivenines_core.io.yaml_tree import KeyPath, Node
+
+MAX_BARE_TIMEOUT_SECONDS = 120
+_TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")
+_FREE_TEXT_KEYS = {"headers", "form", "options", "env", "labels", "lacks", "talk"}
+
+
+def joined_urls(tree: Node) -> Iterator[str]:
+    """Yield an error for each value that holds several URLs, as lines without dashes do."""
+    for path, leaf in tree.leaves():
+        if _TWO_URLS.match(leaf.text()) and not _is_free_text(path):
+            yield leaf.message(path, "several URLs in one value; write a list, with a dash before each URL")
+
+
+def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
+    """Yield a warning for each doubtful value. ``cfa`` has the inventory."""
+    for path, leaf in tree.leaves():
+        if path[0] in ("services", "defaults") and not _is_free_text(path) and (doubt := _doubt(path[-1], leaf)):
+            yield leaf.message(path, doubt)
+    yield from _unreachable_latency_limits(tree, cfa)
+
+
+def _is_free_text(path: KeyPath) -> bool:
+    return is_literal(path) or not _FREE_TEXT_KEYS.isdisjoint(path[2:])
+
+
+def _doubt(key: str | int, leaf: Node) -> str | None:
+    """Warn of a bare number that looks like milliseconds."""
+    if not re.fullmatch(r"[0-9]{1,9}", text := leaf.text()):
+        return None
+    number = int(text)
+    is_long_timeout = key == "within" and number > MAX_BARE_TIMEOUT_SECONDS
+    is_odd_interval = key in ("every", "page_after") and number >= 500 and number % 500 == 0 and number % 3600 != 0
+    return f"{text} is read as seconds; write {text}ms or {text}s" if is_long_timeout or is_odd_interval else None
+
+
+def _unreachable_latency_limits(tree: Node, cfa: CfaConfig) -> Iterator[str]:
+    for name, objective in cfa.objectives.slow.items():
+        service, limit = cfa.inventory.services.get(name), objective.limit_ms / 1000
+        checks = [check for check in service.checks.values() if check.timeout_seconds <= limit] if service else []
+        if not checks:
+            continue
+        path, node, _ = locate(("services", name, "slow"), tree)
+        timeout_key = "within"
+        if len(path) < 3:
+            (path, node, _), timeout_key = locate(("cfa", "objectives", "slow", name), tree), "deadline_seconds"
+        yield node.message(
+            path,
+            f"{checks[0].id} can never be slow, because it fails after {checks[0].timeout_seconds:g} s; "
+            f"set {timeout_key} above {limit:g} s, or lower this limit",
+        )

@@ -1,0 +1,93 @@
+"""Read the files that ``include`` names, and merge them into one tree (shell).
+
+Mappings are merged key by key and lists are joined. No file overrides another: a service or a value that two files
+define is an error. Top-level keys that begin with ``x-`` only hold anchors, and are dropped.
+"""
+
+import glob
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+
+from fivenines.config.variables import fill_variables
+from fivenines_core.io.encodings import FileError
+from fivenines_core.io.text_file import read_text_file
+from fivenines_core.io.yaml_tree import KeyPath, Node, parse_document
+from fivenines_core.io.yaml_values import expand_home
+
+EXTENSION_PREFIX = "x-"
+
+
+class Includes:
+    """Reads one configuration. ``files`` lists the included files in the order in which they were read."""
+
+    def __init__(self, environ: Mapping[str, str]) -> None:
+        self.files: list[Path] = []
+        self.warnings: list[str] = []
+        self._environ = environ
+        self._seen: set[Path] = set()
+
+    def parse(self, text: str, file: Path, parents: tuple[Path, ...] = ()) -> Node:
+        """Parse ``text``, the content of ``file``, with all that it includes. Raises :class:`FileError`."""
+        root, chain = parse_document(text, str(file)), (*parents, file.resolve())
+        self._seen.add(chain[-1])
+        own = {key: node for key, node in root.mapping().items() if not key.startswith(EXTENSION_PREFIX)}
+        patterns = own.pop("include", None)
+        tree = replace(root, value=own)
+        for pattern in patterns.as_list() if patterns and not patterns.is_null else ():
+            for path in self._matches(pattern, file.parent, chain):
+                if path.resolve() not in self._seen:
+                    self.files.append(path)
+                    tree = _merge(tree, self.parse(_read(path, pattern), path, chain), ())
+        return tree
+
+    def _matches(self, node: Node, folder: Path, chain: tuple[Path, ...]) -> Iterator[Path]:
+        filled, variables = fill_variables(node, self._environ)
+        if variables.unset:
+            raise node.error(f"include: the variable {variables.unset[0].name} is not set", "set it")
+        pattern = expand_home(filled.text())
+        if not glob.has_magic(pattern):
+            if (folder / pattern).resolve() in chain:
+                names = " includes ".join(path.name for path in (*chain, folder / pattern))
+                raise node.error(f"include: {names}, which is a cycle", "remove this entry")
+            yield folder / pattern
+            return
+        base = next(parent for parent in Path(pattern).parents if not glob.has_magic(str(parent)))
+        try:
+            next((folder / base).iterdir(), None)  # glob takes a folder that it cannot list for an empty one
+        except FileNotFoundError:
+            self.warnings.append(node.message(("include",), f"there is no folder {folder / base}"))
+        except OSError as error:
+            raise node.error(f"include: {folder / base} cannot be read", str(error.strerror)) from error
+        names_found = glob.glob(pattern, root_dir=folder, recursive=True)  # noqa: PTH207 -- Path.glob matches hidden files
+        yield from (folder / name for name in sorted(names_found) if not (folder / name).is_dir())
+
+
+def _read(path: Path, pattern: Node) -> str:
+    if path.is_dir():
+        raise pattern.error(f"include: {path} is a folder", f"write {pattern.text().rstrip('/')}/*.yaml")
+    try:
+        return read_text_file(path)
+    except FileError:
+        raise
+    except ValueError as error:
+        raise pattern.error(f"include: {error}", "a path starts at the folder of this file") from error
+
+
+def _merge(first: Node, second: Node, path: KeyPath) -> Node:
+    values, lines = dict(first.mapping()), dict(first.key_lines)
+    for key, new in second.mapping().items():
+        old, at = values.get(key), (*path, key)
+        if old is None or old.is_null:
+            values[key], lines[key] = new, second.key_lines[key]
+        elif new.is_null:
+            continue
+        elif at == ("notify",) or (path != ("services",) and type(old.value) is type(new.value) is list):
+            values[key] = replace(old, value=old.as_list() + new.as_list())
+        elif path != ("services",) and type(old.value) is type(new.value) is dict:
+            values[key] = _merge(old, new, at)
+        else:
+            what = f"the service {key}" if path == ("services",) else ".".join(map(str, at))
+            problem = f"{what} is already defined at {old.file}:{lines[key]}; keep one of the two"
+            raise FileError(new.file, second.key_lines[key], problem)
+    return replace(first, value=values, key_lines=lines)

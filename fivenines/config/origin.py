@@ -1,0 +1,39 @@
+"""How a configuration is to be read, and what was learned while reading it (pure)."""
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from fivenines_core.io.yaml_tree import Node
+from fivenines_core.model.masking import Secret
+
+
+@dataclass(frozen=True)
+class Purpose:
+    """What a configuration is loaded for, which decides what happens to variables that are not set.
+
+    Only the variables that the sections in ``needs`` use must be set; None means all. ``saved_variables`` returns, for
+    a state directory, values for those that the environment lacks.
+    """
+
+    needs: Collection[str] | None = None
+    saved_variables: Callable[[Path], Mapping[str, str]] | None = None
+
+
+EVERYTHING = Purpose()
+
+
+@dataclass(frozen=True)
+class Origin:
+    """The source of a configuration. It does not count when configurations are compared.
+
+    ``tree`` holds all files merged, with the ``variables`` filled in. ``unset`` has a line for each variable that is
+    not set, and was not needed.
+    """
+
+    tree: Node = field(default_factory=lambda: Node("", 1, {}), compare=False, repr=False)
+    included: tuple[Path, ...] = field(default=(), compare=False)
+    variables: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    secrets: tuple[Secret, ...] = field(default=(), compare=False, repr=False)
+    warnings: tuple[str, ...] = field(default=(), compare=False)
+    unset: tuple[str, ...] = field(default=(), compare=False)

@@ -1,0 +1,93 @@
+"""Prepare a configuration's text for validation: read its included files and fill in its variables (shell)."""
+
+import os
+from collections import Counter
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from fivenines.config.doubts import joined_urls
+from fivenines.config.includes import Includes
+from fivenines.config.origin import Origin, Purpose
+from fivenines.config.variable_names import with_check_names
+from fivenines.config.variable_needs import is_needed, stand_ins
+from fivenines.config.variable_secrets import secrets_of
+from fivenines.config.variables import Use, fill_variables
+from fivenines_core.io.validation_errors import locate
+from fivenines_core.io.yaml_tree import KeyPath
+from fivenines_core.io.yaml_values import SchemaShape, expand_home, values_of
+from fivenines_core.model.masking import register_secrets, without_secrets
+
+DEFAULT_STATE_DIR = Path(".fivenines")
+
+
+class Source:
+    """The merged files of one configuration. Raises ``FileError`` if one cannot be parsed.
+
+    ``tree`` has the variables filled in. ``problems`` lists the reasons not to validate it.
+    """
+
+    def __init__(self, text: str, name: str, purpose: Purpose) -> None:
+        self._environ = dict(os.environ)
+        self._includes = Includes(self._environ)
+        self._written = self._includes.parse(text, Path(name))
+        if purpose.saved_variables is not None:
+            self._environ = {**purpose.saved_variables(self._state_dir()), **self._environ}
+        self._rejected_stand_ins: Counter[KeyPath] = Counter()
+        self.tree, self._variables = fill_variables(self._written, self._environ)
+        texts = {path: leaf.text() for path, leaf in self.tree.leaves()} if self._variables.filled else {}
+        self._secrets = tuple(secret for use in self._variables.filled for secret in secrets_of(use, texts[use.path]))
+        register_secrets(self._secrets)
+        needed = (use for use in self._variables.unset if purpose.needs is None or is_needed(use.path, purpose.needs))
+        self.problems = [*map(_unset_message, needed), *joined_urls(self.tree)]
+
+    def _state_dir(self) -> Path:
+        node = self._written.get("state_dir")
+        if node is None or not isinstance(node.value, str):
+            return DEFAULT_STATE_DIR
+        return Path(expand_home(fill_variables(node, self._environ)[0].text()))
+
+    def values(self, shape: SchemaShape) -> dict[str, Any]:
+        """Return the settings as JSON values."""
+        return with_check_names(values_of(self.tree, shape), self._written)
+
+    def try_other_stand_ins(self, locations: Iterable[KeyPath]) -> bool:
+        """Replace the stand-ins that may have caused errors at ``locations``; return False if that cannot help."""
+        suspects = [use for location in locations for use in self._unset_near(locate(location, self.tree)[0])]
+        self._rejected_stand_ins.update({use.path for use in suspects})
+        exhausted = [use for use in suspects if self._rejected_stand_ins[use.path] >= len(list(stand_ins(use.name)))]
+        if exhausted or not suspects:
+            self.problems = list(dict.fromkeys(map(_unset_message, exhausted)))
+            return False
+        self.tree, _ = fill_variables(self._written, self._environ, self._stand_in)
+        return True
+
+    def _unset_near(self, path: KeyPath) -> list[Use]:
+        """Return the unset variables within ``path`` or else beside it, where one may decide what a key means."""
+        within, beside = (
+            [use for use in self._variables.unset if use.path[: len(start)] == start] for start in (path, path[:-1])
+        )
+        return within or [use for use in beside if use.path[-1] == "url" and len(use.path) == len(path)]
+
+    def _stand_in(self, use: Use) -> str:
+        return list(stand_ins(use.name))[self._rejected_stand_ins[use.path]]
+
+    def origin(self, warnings: Iterable[str]) -> Origin:
+        """Return the description of this source, with more ``warnings``."""
+        all_warnings = (*self._includes.warnings, *self._variables.warnings, *warnings)
+        return Origin(
+            self.tree,
+            tuple(self._includes.files),
+            {use.name: self._environ[use.name] for use in self._variables.filled},
+            self._secrets,
+            tuple(dict.fromkeys(map(without_secrets, all_warnings))),
+            tuple(use.message(f"{use.name} is not set here, so this is not checked") for use in self._variables.unset),
+        )
+
+
+def _unset_message(use: Use) -> str:
+    name = use.name
+    return use.message(
+        f"the variable {name} is not set; set it before fivenines starts, or write ${{{name}:-DEFAULT}}, "
+        f"or $${{{name}}} for the text itself"
+    )

@@ -1,0 +1,65 @@
+"""Name the checks whose target holds a variable (pure).
+
+The name comes from the text as written: ``https://shop.example/${KEY}/cart`` gives ``shop-KEY-cart``. It therefore
+shows no value, survives a change of the value, and is the same on a machine that lacks the variable.
+"""
+
+import re
+from contextlib import suppress
+from typing import Any
+
+from canary.kinds.registry import KINDS
+from fivenines.config.short_checks import TARGET_KEYS, UNNAMED, expand_check
+from fivenines.config.variables import REFERENCE
+from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_values import SchemaShape, values_of
+
+
+def with_check_names(values: dict[str, Any], written: Node) -> dict[str, Any]:
+    """Return the file's ``values`` with these names added. ``written`` is the file before variables were filled in."""
+    services = written.get("services")
+    if services is None or not isinstance(services.value, dict):
+        return values
+    named = {
+        name: _name_checks(name, values["services"][name], values_of(node, SchemaShape()))
+        for name, node in services.value.items()
+        if any("${" in leaf.text() for _, leaf in node.leaves())
+    }
+    return values | {"services": values["services"] | named}
+
+
+def _name_checks(service: str, filled: Any, written: Any) -> Any:
+    """Add names to a service, a list of checks, or one check."""
+    if isinstance(written, list):
+        return [_name_checks(service, *pair) for pair in zip(filled, written, strict=True)]
+    if isinstance(written, str):
+        return _name_checks(service, {"url": filled}, {"url": written}) if "${" in written else filled
+    if not isinstance(written, dict):
+        return filled
+    if "checks" in written:
+        return filled | {
+            key: _name_checks(service, filled[key], written[key]) for key in ("url", "checks") if key in written
+        }
+    target = {key: written[key] for key in TARGET_KEYS if key in written}
+    if "${" not in str(target):
+        return filled
+    return {"name": _default_name(service, _with_names_of_variables(target))} | dict(filled)
+
+
+def _default_name(service: str, target: dict[str, Any]) -> str:
+    """Return the kind's own name for the target or, if a variable hides the kind or the port, a name by the path."""
+    url = next((value for value in target.values() if isinstance(value, str)), "")
+    path = re.sub(r"^(\w+://)?[^/?]*", "", url)
+    for candidate in (target, {"url": f"https://host{path}"}):
+        with suppress(ValueError):
+            settings = expand_check(candidate)
+            return KINDS[settings["kind"]].model_validate(settings).default_name(service)
+    return UNNAMED
+
+
+def _with_names_of_variables(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: _with_names_of_variables(child) for key, child in value.items()}
+    if isinstance(value, list):
+        return [_with_names_of_variables(child) for child in value]
+    return REFERENCE.sub(lambda match: match["name"] or "${", value) if isinstance(value, str) else value

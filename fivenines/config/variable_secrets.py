@@ -1,0 +1,53 @@
+"""Decide which parts of the values from the environment may be secret, and must be masked in all output (pure)."""
+
+import re
+from collections.abc import Iterator
+from urllib.parse import unquote
+
+from fivenines.config.variables import Use
+from fivenines_core.model.masking import SECRET_NAME, Secret
+
+MIN_UNNAMED_CHARS = 8
+"""A value this long is masked everywhere, whatever its name. A shorter one, such as ``en``, only in its own URL."""
+
+_PUBLIC_KEY = re.compile(
+    r"name|service|title|owner|runbook|needs|objective|every|within|slow|limit|page_after|remind|grace|cron|to|from"
+    r"|server|table|profile|replicas|addresses|include|(\w+_)?(files?|dir|hosts?|ports?|zones?|region|seconds|ms|days)"
+)
+"""Settings that people need to see, or that hold no secret by their nature."""
+_FREE_KEYS = {"headers", "json", "form", "options", "env", "params", "expect", "expect_json", "expect_headers"}
+"""Settings whose keys are the user's own."""
+_URL = re.compile(r"\w+://(?:(?P<login>[^/?#]*)@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)\??(?P<query>.*)", re.DOTALL)
+
+
+def secrets_of(use: Use, text: str) -> Iterator[Secret]:
+    """Yield the secrets among the value of ``use``, which is part of the setting ``text``."""
+    keys = [key for key in use.path[2 if use.path[0] == "services" else 0 :] if isinstance(key, str)]
+    is_free = not _FREE_KEYS.isdisjoint(keys)
+    settings = keys[-2:] if keys[-2:-1] in (["zones"], ["header_files"]) else keys[-1:]
+    if not use.value or (not is_free and any(map(_PUBLIC_KEY.fullmatch, settings))):
+        return
+    is_named = any(map(SECRET_NAME.search, (use.name, *keys[-1:])))
+    if url := _URL.fullmatch(text):
+        yield from _url_secrets(url, len(use.before), len(use.before) + len(use.value), is_named=is_named)
+    elif is_named or len(use.value) >= MIN_UNNAMED_CHARS:
+        yield Secret(use.value)
+
+
+def _url_secrets(url: re.Match[str], start: int, end: int, *, is_named: bool) -> Iterator[Secret]:
+    """Yield the secrets between ``start`` and ``end``. A host is one only if the variable's name says so."""
+    for part in ("login", "host", "path", "query"):
+        begin = max(start, url.start(part))
+        value = url.string[begin : min(end, url.end(part))] if url[part] else ""
+        is_whole_value = len(value) == end - start
+        if part == "login" and value:
+            password = value.partition(":")[2] or value
+            is_user = url.string[begin + len(value)] == ":" and not is_named
+            yield from () if is_user else (Secret(password), Secret(unquote(password)))
+        elif part == "host":
+            yield from (Secret(value),) if is_named and is_whole_value else ()
+        elif value.strip("/"):
+            before = url.string[url.start("host") : begin] + "/" * value.startswith("/")
+            yield Secret(value.removeprefix("/"), after=before)
+            if is_whole_value and (is_named or len(value) >= MIN_UNNAMED_CHARS):
+                yield Secret(value)

@@ -1,0 +1,116 @@
+"""Fill ``${NAME}`` and ``${NAME:-default}`` in the values of a parsed configuration file (pure).
+
+This happens after parsing, so a variable's value can never change the file's structure. ``$${`` stands for ``${``.
+"""
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+from urllib.parse import quote
+
+from fivenines_core.io.yaml_tree import KeyPath, Node
+
+REFERENCE = re.compile(r"\$\$\{|\$\{(?P<name>[A-Za-z_]\w*)(?::-(?P<default>[^{}]*))?\}|\$\{", re.ASCII)
+_LITERAL_KEYS = {"body", "json", "send", "expect", "expect_body", "expect_body_pattern", "expect_headers", "expect_json", "expect_answers"}  # fmt: skip
+"""Keys whose text may contain ``${…}`` for the target's sake, so that an unset variable stays as written."""
+_BEFORE_PASSWORD = re.compile(r"\w+://[^/?#@]*")
+_AFTER_PASSWORD = re.compile(r"[^/?#]*@")
+
+
+@dataclass(frozen=True, slots=True)
+class Use:
+    """One use of a variable. ``value`` is the text that was filled in, after the text ``before``."""
+
+    name: str
+    path: KeyPath
+    node: Node
+    value: str = ""
+    before: str = ""
+
+    def message(self, text: str) -> str:
+        """Return ``text`` after the file, line and key."""
+        return self.node.message(self.path, text)
+
+
+@dataclass(slots=True)
+class Variables:
+    """The variables that a file uses: those that were ``filled`` from the environment, and those that are ``unset``."""
+
+    filled: list[Use] = field(default_factory=list)
+    unset: list[Use] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+
+def fill_variables(
+    tree: Node, environ: Mapping[str, str], stand_in: Callable[[Use], str] = lambda use: f"${{{use.name}}}"
+) -> tuple[Node, Variables]:
+    """Return a copy of ``tree`` with the variables filled in. ``stand_in`` gives the text for one that is unset."""
+    variables = Variables()
+
+    def fill(node: Node, path: KeyPath) -> Node:
+        if isinstance(node.value, dict):
+            return replace(node, value={key: fill(child, (*path, key)) for key, child in node.value.items()})
+        if isinstance(node.value, list):
+            return replace(node, value=[fill(child, (*path, index)) for index, child in enumerate(node.value)])
+        return _fill_text(node, path, environ, stand_in, variables) if "$" in node.value else node
+
+    return fill(tree, ()), variables
+
+
+def _fill_text(
+    node: Node, path: KeyPath, environ: Mapping[str, str], stand_in: Callable[[Use], str], variables: Variables
+) -> Node:
+    written, text, position, filled = node.text(), "", 0, {}
+    for match in REFERENCE.finditer(written):
+        text += written[position : match.start()]
+        name, position = match["name"], match.end()
+        if name is None:
+            text += "${"
+        elif match["default"] is not None and not environ.get(name):
+            text += match["default"]
+        elif name in environ:
+            value = environ[name]
+            if _BEFORE_PASSWORD.fullmatch(text) and _AFTER_PASSWORD.match(written, position):
+                value = quote(value, safe="%:")  # a / or # in a password would end the URL's host
+            variables.filled.append(Use(name, path, node, value, text))
+            filled[name] = value
+            text += value
+        elif is_literal(path):
+            text += match[0]
+        else:
+            variables.unset.append(use := Use(name, path, node))
+            text += stand_in(use)
+    variables.warnings += [node.message(path, warning) for warning in _warnings(written, path, environ)]
+    result = replace(node, value=text + written[position:], filled=filled)
+    return replace(result, plain=False) if filled and result.is_null else result
+
+
+def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[str]:
+    warnings = []
+    for match in REFERENCE.finditer(written):
+        name = match["name"]
+        if match[0] == "${" and not is_literal(path):
+            warnings.append("this ${ stays as written; write ${NAME} or ${NAME:-default} for a variable, or else $${")
+        elif name is None or match["default"] is not None:
+            continue
+        elif name not in environ and is_literal(path):
+            warnings.append(f"{name} is not set, so {match[0]} stays as written; set it, or write ${match[0]}")
+        elif environ.get(name) == "":
+            warnings.append(f"{name} is set but empty; if that is meant, write ${{{name}:-}}")
+    bare = (name for name in re.findall(r"(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written) if name in environ)
+    return warnings + [f"${name} stays as written; for the variable, write ${{{name}}}" for name in bare]
+
+
+def is_literal(path: KeyPath) -> bool:
+    """Return True for a request's body and the expected response."""
+    return not _LITERAL_KEYS.isdisjoint(path[2:])  # the second key may be a service's name
+
+
+def escape_variables(value: Any) -> Any:
+    """Return JSON values in which nothing will be taken for a variable when they are loaded."""
+    if isinstance(value, dict):
+        return {key: escape_variables(child) for key, child in value.items()}
+    if isinstance(value, list):
+        return [escape_variables(child) for child in value]
+    return value.replace("${", "$${") if isinstance(value, str) else value

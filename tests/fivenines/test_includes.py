@@ -1,0 +1,80 @@
+"""``include`` and ``x-`` keys."""
+
+from pathlib import Path
+
+import pytest
+
+from fivenines.config import ConfigError, load
+from fivenines.embedded.config_files import SECTIONS, find_problems
+
+
+@pytest.fixture
+def files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def write(main, **others):
+        for name, text in {"main": main, **others}.items():
+            path = Path("etc", f"{name.replace('_', '/')}.yaml")
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+        return load(Path("etc/main.yaml"))
+
+    return write
+
+
+def test_files_are_merged_in_order_relative_to_the_including_file(files):
+    config = files(
+        "include: [d/*.yaml, '*.yaml']\nservices: {home: 'https://home.example'}\nnotify: {webhook: 'http://a/'}",
+        d_b="services: {blog: {url: 'https://blog.example', needs: api}}\ninclude: ../shared.yaml",
+        d_a="services: {api: 'https://api.example'}\nnotify: [{webhook: 'http://b/'}]",
+        d_empty="# nothing yet",
+        shared="defaults: {every: 7s}",
+    )
+    assert [(check.name, check.cadence_seconds) for check in config.canary.checks] == [
+        ("home", 7),
+        ("api", 7),
+        ("blog", 7),
+    ]
+    assert [destination.url for destination in config.cfa.destinations] == ["http://a/", "http://b/"]
+
+
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [
+        ("\nservices:\n  shop: https://b.example", "b.yaml:3: the service shop is already defined at etc/main.yaml:2"),
+        ("defaults:\n  every: 2s", "b.yaml:2: defaults.every is already defined at etc/main.yaml:3"),
+        ("defaults:\n  within: soon", "b.yaml:2: defaults.within: 'soon' is not a duration"),
+        ("services:\n  blog:\n    url: https://b.example\n    needs: db", "b.yaml:4: services.blog.needs: there is no"),
+        ("services:\n  blog: https://${NOT_SET}/", "b.yaml:2: services.blog: the variable NOT_SET"),
+        ("servces: {}", "b.yaml:1: servces: no such key"),
+        ("\ninclude: main.yaml", "b.yaml:2: include: main.yaml includes b.yaml includes main.yaml, which is a cycle"),
+        ("include: gone.yaml", "b.yaml:1: include: etc/gone.yaml cannot be read"),
+        ("include: .", "b.yaml:1: include: etc is a folder"),
+        ("a: [", "b.yaml:"),
+    ],
+)
+def test_errors_name_the_included_file(files, other, expected):
+    with pytest.raises(ConfigError) as caught:
+        files("include: b.yaml\nservices: {shop: 'https://a.example'}\ndefaults: {every: 1s}", b=other)
+    assert str(caught.value).startswith(f"etc/{expected}")
+
+
+def test_a_missing_secret_is_named_in_its_file(files):
+    config = files("include: b.yaml", b="services:\n  shop:\n    url: https://a.example\n    token_file: gone")
+    assert [problem[:40] for problem in find_problems(config, SECTIONS)] == ["etc/b.yaml:4: services.shop.token_file: "]
+
+
+def test_a_pattern_in_a_missing_folder_is_warned_of(files):
+    assert files("include: typo.d/*.yaml").origin.warnings == (
+        "etc/main.yaml:1: include: there is no folder etc/typo.d",
+    )
+
+
+def test_extension_keys_hold_anchors(files):
+    config = files(
+        "x-api: &api {every: 9s, headers: {X-A: b}}\nx-unused: ${NOT_SET}\n"
+        "services: {x-ray: [{<<: *api, get: 'https://a.example'}]}"
+    )
+    assert [(check.name, check.cadence_seconds, check.headers) for check in config.canary.checks] == [
+        ("x-ray", 9, {"X-A": "b"})
+    ]
