@@ -1,4 +1,4 @@
-"""Name the checks whose target holds a variable (pure).
+"""Name the checks whose target holds a variable (shell).
 
 The name comes from the text as written: ``https://shop.example/${KEY}/cart`` gives ``shop-KEY-cart``. It therefore
 shows no value, survives a change of the value, and is the same on a machine that lacks the variable.

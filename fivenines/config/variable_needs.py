@@ -1,4 +1,4 @@
-"""Decide which components need a variable, and what stands in for one that this process does not need (pure).
+"""Decide which components need a variable, and what stands in for one that this process does not need (shell).
 
 Components on several machines share one file. A canary's machine then lacks the key of a webhook, and the alarm
 engine's machine lacks the passwords of the checks.
