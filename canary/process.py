@@ -18,13 +18,14 @@ from typing import Any
 from prometheus_client import CollectorRegistry
 
 from canary.admin import AdminServer
-from canary.client.attempt import HttpClient, tls_context
+from canary.client.attempt import HttpClient
 from canary.client.clock import Clock
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
+from canary.client.tls import tls_context
 from canary.config import CanaryConfig
 from canary.config.tables import tables
 from canary.kinds.dynamodb.history import WriteHistory

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from canary.client.attempt import AttemptRequest, HttpClient, tls_context
+from canary.client.attempt import AttemptRequest, HttpClient
 from canary.client.classify import SUCCESS, classify_response, error_type
 from canary.client.credentials import NoCredentials, SdkCredentials
 from canary.client.faults import Component
@@ -17,6 +17,7 @@ from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.signature import Signer
+from canary.client.tls import tls_context
 from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.kinds.dynamodb import requests

@@ -1,6 +1,6 @@
 """Make one HTTP attempt for a probe: resolve, connect, handshake, send and receive (shell).
 
-Each step is timed, none is retried, and one deadline covers them all.
+Each step is timed, no failure is retried, and one deadline covers them all.
 """
 
 import asyncio
@@ -8,27 +8,34 @@ import logging
 import random
 import ssl
 from collections.abc import Callable
-from functools import cache
-from pathlib import Path
-from time import monotonic
+from functools import partial
+from time import monotonic, time
 
 import msgspec
 
-from canary.client.classify import timeout_reason
-from canary.client.connection import HttpConnection, MalformedHttp, connect
+from canary.client.client_certificate import explain_hang_up
+from canary.client.connection import HttpConnection, IsEnough, connect, open_http
 from canary.client.deadlines import Deadlines
+from canary.client.dialer import Dialer, choose_address, proxy_of
+from canary.client.expiry import expiry_warning, read_chain, record_expiry
 from canary.client.network import Network
-from canary.client.path import format_address
 from canary.client.pool import ConnectionPool
 from canary.client.pooled_attempt import ClientResources, PooledAttempt, record_failure
-from canary.client.resolver import Addresses, Resolver
+from canary.client.proxy import Proxy
+from canary.client.resolver import Resolver
+from canary.client.response import MalformedHttp
+from canary.client.tls import HTTP_ALPN, ssl_context
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
-from fivenines_core.io.certificates import verifying_context
-from fivenines_core.io.reloading import ReloadingValue
+from canary.config.connection import ConnectionSettings
+from canary.config.names import format_address, host_and_port
 from fivenines_core.wire.observation import Connection, Phase
 
 logger = logging.getLogger("canary")
+
+RECHECK_CERTIFICATE_SECONDS = 60.0
+"""A pooled connection whose certificate expires soon is replaced at this age, since it would never show a renewal."""
+_IDEMPOTENT = (b"GET ", b"HEAD ", b"OPTIONS ", b"PUT ", b"DELETE ")
 
 
 class AttemptRequest(msgspec.Struct, frozen=True):
@@ -37,7 +44,8 @@ class AttemptRequest(msgspec.Struct, frozen=True):
     ``turn`` is a counter that selects one of the endpoint's addresses in rotation. If ``address`` (``IP:port``) is
     given and the endpoint still resolves to it, that address is used instead. ``build`` takes the value of the Host
     header and returns the request bytes. ``deadline`` is a monotonic time. ``call_id`` is the id that the canary gave
-    the request, if any.
+    the request, if any. ``settings`` are a check's; a store's endpoint has none. ``is_enough`` can end a response whose
+    headers give no length.
     """
 
     endpoint: EndpointConfig
@@ -47,6 +55,8 @@ class AttemptRequest(msgspec.Struct, frozen=True):
     deadline: float
     call_id: str = ""
     address: str | None = None
+    settings: ConnectionSettings | None = None
+    is_enough: IsEnough | None = None
 
 
 class HttpClient:
@@ -55,18 +65,13 @@ class HttpClient:
     def __init__(
         self, resolver: Resolver, network: Network, pool: ConnectionPool, tls: Callable[[], ssl.SSLContext] | None
     ) -> None:
-        """Create a client. ``tls`` supplies the context that verifies certificates; None disables TLS."""
-        self._resolver = resolver
+        """Create a client. ``tls`` supplies the context for requests without settings; None disables their TLS."""
+        self._dialer = Dialer(resolver, network)
         self._network = network
         self._pool = pool
         self._tls = tls
         self._deadlines = Deadlines()
         self._resources = ClientResources(network, pool, self._deadlines)
-
-    @property
-    def tls(self) -> ssl.SSLContext | None:
-        """The TLS context for the CA file's current contents."""
-        return None if self._tls is None else self._tls()
 
     async def attempt(self, request: AttemptRequest) -> Trace:
         """Make the attempt and return its trace. A failure is recorded in the trace, never raised."""
@@ -77,12 +82,14 @@ class HttpClient:
         except asyncio.CancelledError:
             if not guard.ran_out():
                 raise
-            trace.fail(timeout_reason(trace.phase))
+            trace.time_out()
         except (AttemptFailed, MalformedHttp, OSError) as error:
             record_failure(trace, error)
         finally:
             guard.end()
         trace.ended = monotonic()
+        if trace.verdict is not None and trace.tcp_ms is not None and request.endpoint.tls:
+            await self._explain_hang_up(request, trace)
         return trace
 
     def prepare(self, request: AttemptRequest, on_done: Callable[[], None]) -> PooledAttempt | None:
@@ -94,88 +101,131 @@ class HttpClient:
         message = request.build(_host_header(request.endpoint, port))
         return PooledAttempt(self._resources, (request.endpoint.name, ip, port), message, request.deadline, on_done)
 
-    async def _run_steps(self, request: AttemptRequest, trace: Trace) -> None:
-        pooled = request.connection is Connection.POOLED
-        addresses = self._pool.addresses(request.endpoint.name) if pooled else None
-        if addresses is None:
-            addresses = await self.resolve(request.endpoint, trace)
-            if pooled:
-                self._pool.set_addresses(request.endpoint.name, addresses)
-        ip, port = choose_address(addresses, request.turn, request.address)
-        trace.address = format_address(ip, port)
-        pool_key = (request.endpoint.name, ip, port)
-        connection = self._pool.acquire(pool_key, monotonic()) if pooled else None
-        if connection is None:
-            connection = await self._connect(request, trace, ip, port)
-        try:
-            await self._exchange(connection, request.build(_host_header(request.endpoint, port)), trace)
-        except BaseException:
-            connection.abort()
-            raise
-        if pooled:
-            self._pool.release(pool_key, connection, monotonic())
-        else:
-            connection.abort()
-
-    async def resolve(self, endpoint: EndpointConfig, trace: Trace) -> Addresses:
-        """Resolve the endpoint's addresses without a cache, and record the time taken in ``trace``."""
-        trace.phase = Phase.DNS
-        began = monotonic()
-        await self._network.name_service()
-        addresses = await self._resolver.resolve(endpoint)
-        trace.dns_ms = (monotonic() - began) * 1000
-        return addresses
-
-    async def refresh(self, endpoint: EndpointConfig, seconds: float) -> None:
+    async def refresh(
+        self, endpoint: EndpointConfig, seconds: float, settings: ConnectionSettings | None = None
+    ) -> None:
         """Update the addresses used for pooled attempts. If DNS fails, the old ones are kept."""
         try:
             async with asyncio.timeout(seconds):
-                addresses = await self.resolve(endpoint, Trace())
+                addresses = await self._dialer.resolve(endpoint, settings, Trace())
         except (AttemptFailed, OSError) as error:
             logger.debug("%s keeps its addresses: %r", endpoint.name, error)
             return
         self._pool.set_addresses(endpoint.name, addresses)
 
-    async def _connect(self, request: AttemptRequest, trace: Trace, ip: str, port: int) -> HttpConnection:
-        address = trace.address or ""
+    async def _run_steps(self, request: AttemptRequest, trace: Trace) -> None:
+        endpoint, pooled = request.endpoint, request.connection is Connection.POOLED
+        addresses = self._pool.addresses(endpoint.name) if pooled else None
+        if addresses is None:
+            addresses = await self._dialer.resolve(endpoint, request.settings, trace)
+            if pooled:
+                self._pool.set_addresses(endpoint.name, addresses)
+        host, port = choose_address(addresses, request.turn, request.address)
+        trace.address = format_address(host, port)
+        pool_key, proxy = (endpoint.name, host, port), proxy_of(request.settings)
+        # A proxy rewrites the Host header of what it forwards, so a chosen address needs a tunnel even without TLS.
+        is_forwarded = (
+            proxy and proxy.url.scheme == "http" and not endpoint.tls and pool_key[1:] == (endpoint.host, endpoint.port)
+        )
+        host_header = _host_header(endpoint, port)
+        message = request.build(host_header)
+        if proxy and is_forwarded:
+            message = proxy.forwarded(message, host_header)
+        connection = self._pool.acquire(pool_key, monotonic()) if pooled else None
+        if connection is None or not await self._reuse(connection, message, request, trace):
+            connection = await self._connect(request, trace, host, port, proxy, tunnel=not is_forwarded)
+            await self._exchange(connection, message, request, trace)
+        if pooled:
+            self._pool.release(pool_key, connection, monotonic())
+        else:
+            connection.abort()
+        if proxy and is_forwarded and trace.status == 407:
+            raise proxy.failure("proxy_login_refused", "HTTP 407")
+
+    async def _reuse(self, connection: HttpConnection, message: bytes, request: AttemptRequest, trace: Trace) -> bool:
+        """Exchange the request on a pooled connection. Return False if a check needs a new connection instead."""
+        settings = request.settings
+        is_old = monotonic() - connection.opened_at > RECHECK_CERTIFICATE_SECONDS
+        if settings and is_old and expiry_warning(connection.chain, settings.min_days, time()):
+            connection.abort()
+            return False
+        try:
+            await self._exchange(connection, message, request, trace)
+        except ConnectionError:
+            # A server may close an idle connection just as a request is sent. Clients resend (RFC 9112, section 9.3.1).
+            if settings is None or connection.has_response_begun or not message.startswith(_IDEMPOTENT):
+                raise
+            return False
+        return True
+
+    async def _connect(
+        self, request: AttemptRequest, trace: Trace, host: str, port: int, proxy: Proxy | None, *, tunnel: bool
+    ) -> HttpConnection:
+        loop, address = asyncio.get_running_loop(), trace.address or ""
         trace.phase = Phase.TCP
         began = monotonic()
-        await self._network.outbound(address)
-        connection = await connect(asyncio.get_running_loop(), ip, port)
+        if proxy is None:
+            await self._network.outbound(address)
+            connection = await connect(loop, host, port)
+        else:
+            connection = await open_http(
+                loop, await self._dialer.open_socket(host, port, proxy, trace, tunnel=tunnel), None, ""
+            )
         try:
-            await self._network.inbound(address)
-            connected = monotonic()
-            trace.tcp_ms = (connected - began) * 1000
-            if request.endpoint.tls and (tls := self.tls) is not None:
-                trace.phase = Phase.TLS
-                await connection.secure(tls, request.endpoint.host)
-                trace.tls_ms = (monotonic() - connected) * 1000
+            if proxy is None:
+                await self._network.inbound(address)
+            trace.tcp_ms = (monotonic() - began) * 1000
+            if request.endpoint.tls:
+                await self._secure(connection, request, trace)
         except BaseException:
             connection.abort()
             raise
         return connection
 
-    async def _exchange(self, connection: HttpConnection, message: bytes, trace: Trace) -> None:
+    async def _secure(self, connection: HttpConnection, request: AttemptRequest, trace: Trace) -> None:
+        settings, host = request.settings, request.endpoint.host
+        if settings is not None:
+            context, name = ssl_context(settings, HTTP_ALPN), settings.tls_name(host)
+        elif self._tls is not None:
+            context, name = self._tls(), host.removesuffix(".")
+        else:
+            return
+        trace.phase = Phase.TLS
+        began = monotonic()
+        await connection.secure(context, name)
+        trace.tls_ms = (monotonic() - began) * 1000
+        if settings is not None:
+            connection.chain = read_chain(connection.ssl_object)
+
+    async def _exchange(
+        self, connection: HttpConnection, message: bytes, request: AttemptRequest, trace: Trace
+    ) -> None:
         address, network = trace.address or "", self._network
+        if connection.chain and request.settings:
+            record_expiry(trace, connection.chain, request.settings.min_days, time())
         trace.phase = Phase.SEND
         began = monotonic()
-        if network.faults:  # checked here, because there are usually none and a coroutine costs more than the check
-            await network.outbound(address)
-        trace.phase = Phase.WAIT
-        response = await connection.request(message)
-        if network.faults:
-            await network.inbound(address)
+        try:
+            if network.faults:  # checked here, because there are usually none and a coroutine costs more than the check
+                await network.outbound(address)
+            trace.phase = Phase.WAIT
+            response = await connection.request(message, request.is_enough)
+            if network.faults:
+                await network.inbound(address)
+        except BaseException:
+            connection.abort()
+            raise
         trace.http_ms = (monotonic() - began) * 1000
         trace.phase = Phase.HTTP
         trace.status, trace.headers, trace.body = response.status, response.headers, response.body
+        trace.repeated_headers = response.repeated_headers
 
-
-def choose_address(addresses: Addresses, turn: int, address: str | None) -> tuple[str, int]:
-    """Return ``address`` if it is still among ``addresses``, else the one that ``turn`` selects."""
-    wanted = (
-        next((candidate for candidate in addresses if format_address(*candidate) == address), None) if address else None
-    )
-    return wanted or addresses[turn % len(addresses)]
+    async def _explain_hang_up(self, request: AttemptRequest, trace: Trace) -> None:
+        settings = request.settings
+        if settings is not None:
+            host, port = host_and_port(trace.address or "", 0)
+            reconnect = partial(self._dialer.open_socket, host, port, proxy_of(settings), Trace())
+            await explain_hang_up(trace, reconnect, settings, request.endpoint.host, request.deadline)
 
 
 def new_call_id() -> str:
@@ -184,26 +234,10 @@ def new_call_id() -> str:
 
 
 def _host_header(endpoint: EndpointConfig, port: int) -> str:
-    """Return the Host header as SDKs write it, without the port if that is the scheme's default."""
+    """Return the Host header as SDKs write it, without the port if that is the scheme's default.
+
+    It names the endpoint's own port, even if the address has another one; ``port`` is for one found by SRV.
+    """
+    port = endpoint.port or port
     host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
     return host if port == (443 if endpoint.tls else 80) else f"{host}:{port}"
-
-
-@cache
-def tls_context(ca_file: str | None) -> ReloadingValue[ssl.SSLContext]:
-    """Return a verifying TLS context that reloads when ``ca_file`` changes. Raises OSError if it is unusable at first.
-
-    All hosts of a process share it, because loading the system's CAs blocks the event loop for a quarter of a second.
-    """
-    return ReloadingValue(lambda: _build_tls_context(ca_file), Path(ca_file) if ca_file else None)
-
-
-def _build_tls_context(ca_file: str | None) -> ssl.SSLContext:
-    """Build a context that never resumes a session, so that every fresh handshake is a full one."""
-    context = verifying_context(Path(ca_file) if ca_file else None)
-    # Verify alike in every Python: 3.13 rejects certificates that customers' programs accept ("What's New In Python
-    # 3.13", ssl).
-    context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
-    context.options |= ssl.OP_NO_TICKET
-    context.set_alpn_protocols(["http/1.1"])
-    return context

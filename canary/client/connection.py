@@ -1,96 +1,83 @@
-"""A minimal HTTP/1.1 client connection: one request at a time, no retries, parsed by httptools (shell)."""
+"""A minimal HTTP/1.1 client connection: one request at a time, no retries (shell)."""
 
 import asyncio
+import contextlib
 import errno
 import os
 import socket
 import ssl
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from time import monotonic
 from typing import cast
 
-import httptools
-import msgspec
+from canary.client.expiry import Chain
+from canary.client.response import MalformedHttp, Response, ResponseParser
+from canary.config.names import is_address
 
-from canary.client.resolver import is_address
-
-MAX_BODY_BYTES = 1024 * 1024
-MAX_HEADERS = 100
-MAX_NAMES = 500
-_LENGTH_HEADERS = frozenset({b"content-length", b"transfer-encoding"})
+OPEN_BODY_POLL_SECONDS = 0.1
+"""How often a body of unknown length is evaluated. An ordinary page has ended by then, and is judged whole."""
 
 
 class ConnectionLost(ConnectionError):
     """The peer closed the connection before the response was complete."""
 
 
-class MalformedHttp(Exception):
-    """The response is not valid HTTP, or has too many headers."""
-
-
-class Response(msgspec.Struct):
-    """An HTTP response. ``fields`` holds the raw headers. ``body`` is cut off shortly after ``MAX_BODY_BYTES``."""
-
-    status: int
-    fields: dict[bytes, bytes]
-    body: bytes
-
-    @property
-    def headers(self) -> dict[str, str]:
-        """The headers with lower-case names, decoded on each access."""
-        return {
-            _NAMES.get(name) or _normalize_name(name): value.decode("latin-1") for name, value in self.fields.items()
-        }
-
-
 ResponseCallback = Callable[[Response | Exception], None]
 """A callback that receives the response, or else an ``OSError`` or :class:`MalformedHttp`."""
+IsEnough = Callable[[Response], bool]
+"""Decides whether the part of a response that has arrived suffices, so that an endless body need not end."""
 
 
 class HttpConnection(asyncio.Protocol):
     """One TCP or TLS connection. ``usable`` is True if another request may be sent."""
 
     __slots__ = (
-        "_body",
         "_callback",
-        "_fields",
-        "_headers_complete",
+        "_is_enough",
         "_loop",
         "_parser",
-        "_response",
-        "_size",
+        "_poll",
         "_transport",
+        "chain",
         "idle_since",
-        "on_header",
+        "opened_at",
         "usable",
     )
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._transport: asyncio.Transport | None = None
-        self._fields: dict[bytes, bytes] = {}
-        self.on_header = self._fields.__setitem__
-        """The callback that httptools calls for each header. A built-in method is faster than any Python function."""
-        self._parser = httptools.HttpResponseParser(self)
+        self._parser: ResponseParser | None = None
         self._callback: ResponseCallback | None = None
-        self._response: Response | None = None
-        self._body: list[bytes] = []
-        self._size = 0
-        self._headers_complete = False
+        self._is_enough: IsEnough | None = None
+        self._poll: asyncio.TimerHandle | None = None
         self.usable = False
+        self.chain: Chain = ()
+        """The certificates of a check's connection."""
+        self.opened_at = monotonic()
         self.idle_since = 0.0
+
+    @property
+    def ssl_object(self) -> ssl.SSLObject | None:
+        """The state of TLS, while the connection is open and has any."""
+        return self._transport.get_extra_info("ssl_object") if self._transport else None
+
+    @property
+    def has_response_begun(self) -> bool:
+        """True if any part of a response to the last request has arrived."""
+        return self._parser is not None and self._parser.has_begun
 
     def send(self, request: bytes, on_result: ResponseCallback) -> None:
         """Send one request, and call ``on_result`` once with its result. Raises ConnectionLost if it cannot be sent."""
+        self._parser = ResponseParser(request.startswith(b"HEAD "))
         if self._transport is None or not self.usable:
             raise ConnectionLost("closed")
         self._callback = on_result
-        self._fields.clear()
-        self._body, self._size, self._headers_complete = [], 0, False
         self.usable = False
         self._transport.write(request)
 
-    async def request(self, request: bytes) -> Response:
-        """Send one request and return the complete response. Raises OSError or MalformedHttp."""
+    async def request(self, request: bytes, is_enough: IsEnough | None = None) -> Response:
+        """Send one request and return its response. Raises OSError or MalformedHttp."""
         future: asyncio.Future[Response] = self._loop.create_future()
 
         def on_result(result: Response | Exception) -> None:
@@ -102,10 +89,14 @@ class HttpConnection(asyncio.Protocol):
                 future.set_exception(result)
 
         self.send(request, on_result)
+        self._is_enough = is_enough
         try:
             return await future
         finally:
-            self._callback = None
+            self._callback = self._is_enough = None
+            if self._poll is not None:
+                self._poll.cancel()
+                self._poll = None
 
     def drop(self) -> None:
         """Close the connection at once, without calling the pending callback."""
@@ -142,23 +133,24 @@ class HttpConnection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Parse response bytes. Unsolicited bytes abort the connection."""
-        if self._callback is None:
+        parser = self._parser
+        if self._callback is None or parser is None:
             self.abort()
             return
         try:
-            self._parser.feed_data(data)
-            if len(self._fields) > MAX_HEADERS:
-                raise MalformedHttp("too many headers")  # noqa: TRY301
-        except (httptools.HttpParserError, MalformedHttp) as error:
-            self._deliver(error if isinstance(error, MalformedHttp) else MalformedHttp(str(error)))
+            response = parser.feed(data)
+        except MalformedHttp as error:
+            self._deliver(error)
             self.abort()
             return
-        if self._response is None and self._size > MAX_BODY_BYTES:
-            self._response = self._build_response()
-            self.abort()
-        if self._response is not None:
-            response, self._response = self._response, None
+        if response is not None:
+            self.usable = parser.keep_alive and self._transport is not None
+            self._parser = None  # an idle connection holds no body
             self._deliver(response)
+        elif self._is_enough is not None and self._poll is None:
+            self._poll = self._loop.call_later(
+                OPEN_BODY_POLL_SECONDS, self._evaluate_open_body, parser, self._is_enough
+            )
 
     def eof_received(self) -> None:
         """Mark the connection unusable, since the peer has closed its side."""
@@ -168,50 +160,24 @@ class HttpConnection(asyncio.Protocol):
         """Fail the pending request, or complete a response that has no declared length (RFC 9112, section 6.3)."""
         self.usable = False
         self._transport = None
-        if exc is None and self._headers_complete and _LENGTH_HEADERS.isdisjoint(name.lower() for name in self._fields):
-            self._deliver(self._build_response())
-        else:
-            self._deliver(exc or ConnectionLost("closed by the peer"))
-
-    # httptools
-
-    def on_headers_complete(self) -> None:
-        """Record that the headers are complete."""
-        self._headers_complete = True
-
-    def on_body(self, body: bytes) -> None:
-        """Collect a chunk of the body."""
-        self._size += len(body)
-        self._body.append(body)
-
-    def on_message_complete(self) -> None:
-        """Finish the response, skipping an informational (1xx) one."""
-        status = self._parser.get_status_code()
-        if status < 200:
-            self._fields.clear()
-            self._body, self._size, self._headers_complete = [], 0, False
+        if self._callback is None or self._parser is None:
             return
-        self.usable = self._transport is not None and self._parser.should_keep_alive()
-        self._response = self._build_response()
+        try:
+            self._deliver(exc or self._parser.finish() or ConnectionLost("closed by the peer"))
+        except MalformedHttp as error:
+            self._deliver(error)
 
-    def _build_response(self) -> Response:
-        return Response(self._parser.get_status_code(), self._fields.copy(), b"".join(self._body))
+    def _evaluate_open_body(self, parser: ResponseParser, is_enough: IsEnough) -> None:
+        self._poll = None
+        response = parser.open_ended() if self._callback else None
+        if response is not None and is_enough(response):
+            self._deliver(response)
+            self.abort()
 
     def _deliver(self, result: Response | Exception) -> None:
         callback, self._callback = self._callback, None
         if callback is not None:
             callback(result)
-
-
-_NAMES: dict[bytes, str] = {}
-"""Cache of lower-case header names by their raw form. It is bounded, because a server may invent names."""
-
-
-def _normalize_name(name: bytes) -> str:
-    lowered = name.decode("latin-1").lower()
-    if len(_NAMES) < MAX_NAMES:
-        _NAMES[name] = lowered
-    return lowered
 
 
 async def connect(loop: asyncio.AbstractEventLoop, ip: str, port: int) -> HttpConnection:
@@ -269,3 +235,15 @@ async def open_http(
         sock.close()
         raise
     return connection
+
+
+@contextlib.asynccontextmanager
+async def open_stream(sock: socket.socket) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
+    """Yield streams on a connected socket, and close it at once afterwards, even if TLS was started on it."""
+    reader, writer = await asyncio.open_connection(sock=sock)
+    plain = writer.transport
+    try:
+        yield reader, writer
+    finally:
+        writer.transport.abort()
+        plain.abort()

@@ -4,17 +4,15 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 import dns.exception
-import dns.flags
 import dns.message
 import dns.rdatatype
 
 
 @dataclass(frozen=True, slots=True)
 class DnsResponse:
-    """A parsed DNS response. ``services`` are the SRV targets as (name, port)."""
+    """A parsed DNS response. ``services`` are the SRV targets of the best priority, as (name, port)."""
 
     rcode: int
-    truncated: bool
     addresses: tuple[str, ...] = ()
     services: tuple[tuple[str, int], ...] = ()
 
@@ -42,15 +40,18 @@ def _parse(wire: bytes) -> DnsResponse | None:
         message = dns.message.from_wire(b"\0\0" + wire, ignore_trailing=True)
     except (dns.exception.DNSException, ValueError):
         return None
-    addresses, services = [], []
+    addresses = []
+    services: dict[int, list[tuple[str, int]]] = {}
     for rrset in message.answer:
         for record in rrset:
             if rrset.rdtype in (dns.rdatatype.A, dns.rdatatype.AAAA):
                 addresses.append(record.address)
             elif rrset.rdtype == dns.rdatatype.SRV:
-                services.append((record.target.to_text(omit_final_dot=True), record.port))
-    truncated = bool(message.flags & dns.flags.TC)
-    return DnsResponse(int(message.rcode()), truncated, tuple(sorted(addresses)), tuple(sorted(services)))
+                services.setdefault(record.priority, []).append(
+                    (record.target.to_text(omit_final_dot=True), record.port)
+                )
+    best = services[min(services)] if services else []
+    return DnsResponse(int(message.rcode()), tuple(sorted(addresses)), tuple(sorted(best)))
 
 
 def parse(wire: bytes) -> DnsResponse | None:

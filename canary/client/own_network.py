@@ -1,5 +1,6 @@
 """Read Linux's routing tables to find out if this machine has a network at all, and if it has IPv6 (shell)."""
 
+import socket
 from pathlib import Path
 
 PROC = Path("/proc/net")
@@ -30,3 +31,13 @@ def has_ipv6(tables: Path = PROC) -> bool:
     return any(line[0] in "23" for line in addresses) and any(
         route[1] == "00" and route[-1] != "lo" for route in routes
     )
+
+
+def has_route(ip: str) -> bool:
+    """Return True if the kernel has a route to ``ip``. Connecting a UDP socket sends nothing."""
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, socket.SOCK_DGRAM) as sock:
+            sock.connect((ip, 9))
+    except OSError:
+        return False
+    return True

@@ -119,13 +119,13 @@ class PathMap:
         if at // DAY_SECONDS != self._day:
             self._day = at // DAY_SECONDS
             self._addresses_today.clear()
-        known_ips, ip = (
-            self._addresses_today.setdefault(check, set(self._configured_addresses.get(check, ()))),
-            _ip(address),
-        )
-        if len(known_ips) < ADDRESSES_MAX:
-            known_ips.add(ip)
-        return msgspec.structs.replace(path, router=ip) if ip in known_ips and len(known_ips) > 1 else path
+        known = self._addresses_today.get(check)
+        if known is None:
+            known = self._addresses_today[check] = set(self._configured_addresses.get(check, ()))
+        server = address if address in known else _ip(address)  # the port counts only where it is configured
+        if len(known) < ADDRESSES_MAX:
+            known.add(server)
+        return msgspec.structs.replace(path, router=server) if server in known and len(known) > 1 else path
 
     def _node_zone(self, node: str) -> str | None:
         """Return the configured zone that the node's name starts with, if any."""
@@ -135,8 +135,3 @@ class PathMap:
 def _ip(address: str) -> str:
     """Return the address without its port, as the configuration writes it."""
     return address.rpartition(":")[0].strip("[]")
-
-
-def format_address(ip: str, port: int) -> str:
-    """Return ``IP:port``, with an IPv6 address in brackets."""
-    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"

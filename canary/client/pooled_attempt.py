@@ -11,13 +11,15 @@ from time import monotonic
 import msgspec
 
 from canary.client.classify import errno_reason, timeout_reason, verify_reason
-from canary.client.connection import ConnectionLost, HttpConnection, MalformedHttp, Response
+from canary.client.client_certificate import refusal_in_alert
+from canary.client.connection import ConnectionLost, HttpConnection
 from canary.client.deadlines import Deadlines
 from canary.client.network import Network
 from canary.client.own_network import has_network
-from canary.client.path import format_address
 from canary.client.pool import ConnectionPool, PoolKey
+from canary.client.response import MalformedHttp, Response
 from canary.client.trace import AttemptFailed, Trace
+from canary.config.names import format_address
 from fivenines_core.wire.observation import Phase
 
 
@@ -116,6 +118,9 @@ def record_failure(trace: Trace, error: Exception) -> None:
             trace.fail(error.reason, error.detail)
         case ssl.SSLCertVerificationError():
             trace.fail(verify_reason(error.verify_code), error.verify_message)
+        case ssl.SSLError() if refusal := refusal_in_alert(error):
+            trace.phase = Phase.TLS
+            trace.fail("client_certificate_refused", refusal)
         case ssl.SSLError():
             trace.fail("tls_error", error.reason or str(error))
         case MalformedHttp():

@@ -3,21 +3,26 @@
 import asyncio
 import contextlib
 import socket
+import ssl
 from collections.abc import AsyncIterator, Callable, Hashable
 from dataclasses import dataclass, field
 from pathlib import Path
-from time import monotonic
+from time import monotonic, time
 from typing import Any, Protocol, TypeVar
 
-from canary.client.attempt import HttpClient, choose_address, tls_context
-from canary.client.connection import open_tcp
+from canary.client.attempt import HttpClient
+from canary.client.connection import open_stream
+from canary.client.dialer import Dialer, choose_address, proxy_of
+from canary.client.expiry import read_chain, record_expiry
 from canary.client.network import Network
-from canary.client.path import format_address
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
+from canary.client.tls import ssl_context, tls_context
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
 from canary.config.checks import AddressedCheck
+from canary.config.connection import ConnectionSettings
+from canary.config.names import format_address
 from fivenines_core.wire.observation import Phase
 
 
@@ -36,7 +41,9 @@ class HostTools:
 
     def __init__(self, host: str, zone: str, network: Network, resolver: Resolver) -> None:
         self.host, self.zone, self.network, self.resolver = host, zone, network, resolver
+        self.dialer = Dialer(resolver, network)
         self._pool = ConnectionPool()
+        self.http = HttpClient(resolver, network, self._pool, None)
         self._clients: dict[Path | None, HttpClient] = {}
         self._resources: dict[Hashable, Any] = {}
 
@@ -75,24 +82,45 @@ class Probe:
     trace: Trace = field(default_factory=Trace)
 
     async def choose_address(self, check: AddressedCheck) -> tuple[str, int]:
-        """Resolve the check's host, and return and record the address whose turn it is."""
+        """Resolve the check's host, and return and record the address whose turn it is.
+
+        If the check's proxy resolves names, the result has the name instead of an IP address.
+        """
         host, port = check.host_and_port
         endpoint = EndpointConfig(name=check.name, host=host, port=port, addresses=check.addresses)
-        ip, port = choose_address(await self.tools.client().resolve(endpoint, self.trace), self.turn, self.address)
-        self.trace.address = format_address(ip, port)
-        return ip, port
+        addresses = await self.tools.dialer.resolve(endpoint, check, self.trace)
+        host, port = choose_address(addresses, self.turn, self.address)
+        self.trace.address = format_address(host, port)
+        return host, port
+
+    async def open_socket(self, check: AddressedCheck) -> socket.socket:
+        """Connect to one of the check's addresses, through its proxy if it has one. The caller closes the socket."""
+        host, port = await self.choose_address(check)
+        return await self.tools.dialer.open_socket(host, port, proxy_of(check), self.trace)
 
     @contextlib.asynccontextmanager
     async def connected(self, check: AddressedCheck) -> AsyncIterator[socket.socket]:
-        """Connect to one of the check's addresses for the duration of the block."""
-        (ip, port), trace, network = await self.choose_address(check), self.trace, self.tools.network
-        trace.phase = Phase.TCP
-        began, address = monotonic(), format_address(ip, port)
-        await network.outbound(address)
-        sock = await open_tcp(asyncio.get_running_loop(), ip, port)
-        try:
-            await network.inbound(address)
-            trace.tcp_ms = (monotonic() - began) * 1000
+        """Connect as :meth:`open_socket` does, for the duration of the block."""
+        with await self.open_socket(check) as sock:
             yield sock
-        finally:
-            sock.close()
+
+    @contextlib.asynccontextmanager
+    async def stream(self, check: AddressedCheck) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
+        """Connect as :meth:`connected` does, but yield streams, which :meth:`start_tls` can upgrade."""
+        async with self.connected(check) as sock, open_stream(sock) as streams:
+            yield streams
+
+    async def start_tls(
+        self, writer: asyncio.StreamWriter, settings: ConnectionSettings, host: str, alpn: tuple[str, ...] = ()
+    ) -> None:
+        """Upgrade a stream to ``host`` to TLS, and record the handshake's time and the certificates' expiry."""
+        context = ssl_context(settings, alpn)
+        self.trace.phase = Phase.TLS
+        began = monotonic()
+        await writer.start_tls(context, server_hostname=settings.tls_name(host))
+        self.trace.tls_ms = (monotonic() - began) * 1000
+        self.record_certificates(writer.get_extra_info("ssl_object"), settings)
+
+    def record_certificates(self, ssl_object: ssl.SSLObject | None, settings: ConnectionSettings) -> None:
+        """Record when the certificates of an open TLS connection expire, and warn if that is soon."""
+        record_expiry(self.trace, read_chain(ssl_object), settings.min_days, time())

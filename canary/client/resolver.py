@@ -4,19 +4,19 @@ If no name server is configured, the system resolver is used.
 """
 
 import asyncio
-import ipaddress
 import random
 import socket
 from collections.abc import Mapping
 from concurrent.futures import Future
-from functools import lru_cache
 from threading import Thread
 
 from canary.client import dns_wire
 from canary.client.classify import rcode_reason
-from canary.client.own_network import has_ipv6, has_network
+from canary.client.own_network import has_ipv6, has_network, has_route
 from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
+from canary.config.connection import IpChoice
+from canary.config.names import host_and_port, is_address
 
 TRUNCATED = 0x02
 """The TC bit in the third byte of a message."""
@@ -50,25 +50,52 @@ class Resolver(asyncio.DatagramProtocol):
         within = [domain for domain in self._domains if f".{_normalize_name(name)}".endswith(domain)]
         return self._domains[max(within, key=len)] if within else self
 
-    async def resolve(self, endpoint: EndpointConfig) -> Addresses:
+    async def resolve(self, endpoint: EndpointConfig, ip: IpChoice | None = None) -> Addresses:
         """Return the endpoint's current addresses and ports. Raises :class:`AttemptFailed` or OSError."""
-        return await self.for_name(endpoint.host)._resolve(endpoint)
-
-    async def _resolve(self, endpoint: EndpointConfig) -> Addresses:
         if endpoint.addresses:
-            return tuple((address, endpoint.port) for address in endpoint.addresses)
+            return tuple(host_and_port(address, endpoint.port) for address in endpoint.addresses)
         if is_address(endpoint.host):
             return ((endpoint.host, endpoint.port),)
         if endpoint.port:
-            return tuple((address, endpoint.port) for address in await self._addresses(endpoint.host))
+            return tuple((address, endpoint.port) for address in await self.addresses(endpoint.host, ip))
+        return await self.for_name(endpoint.host)._service_addresses(endpoint)
+
+    async def addresses(self, name: str, ip: IpChoice | None = None) -> tuple[str, ...]:
+        """Return the sorted IP addresses of a name. Raises :class:`AttemptFailed` or OSError."""
+        resolver = self.for_name(name)
+        if ip is None:
+            return await resolver._usable_addresses(name)
+        version = 4 if ip in (4, "prefer-4") else 6
+        if ip == version:
+            addresses = await resolver._addresses_of_version(name, version)
+        else:
+            addresses = await resolver._preferred_addresses(name, version)
+        if not addresses:
+            raise AttemptFailed("dns_empty", f"no {f'IPv{ip} ' if ip == version else ''}addresses for {name}")
+        return addresses
+
+    async def _service_addresses(self, endpoint: EndpointConfig) -> Addresses:
+        """Return the addresses of the SRV targets with the best priority. The others are backups (RFC 2782)."""
         service = "_https" if endpoint.tls else "_http"
         answer = await self._query(f"{service}._tcp.{endpoint.host}", "SRV")
         if not answer.services:
             raise AttemptFailed("dns_empty", "no SRV records")
         addresses_by_name = {
-            name: await self._addresses(name) for name in sorted({name for name, _ in answer.services})
+            name: await self._usable_addresses(name) for name in sorted({name for name, _ in answer.services})
         }
         return tuple(sorted((address, port) for name, port in answer.services for address in addresses_by_name[name]))
+
+    async def _preferred_addresses(self, name: str, version: int) -> tuple[str, ...]:
+        """Return the addresses of this IP version if there is a route to them (RFC 6724, rule 1), else the others."""
+        preferred = await self._addresses_of_version(name, version)
+        if any(map(has_route, preferred)):
+            return preferred
+        return await self._addresses_of_version(name, 6 if version == 4 else 4) or preferred
+
+    async def _addresses_of_version(self, name: str, version: int) -> tuple[str, ...]:
+        if self._server is not None:
+            return (await self._query(name, "A" if version == 4 else "AAAA")).addresses
+        return tuple(sorted({address for address in await _look_up(name, 0) if (":" in address) == (version == 6)}))
 
     def _has_ipv6(self) -> bool:
         """Return True if the machine has IPv6, reading the kernel's routes at most once a second."""
@@ -77,7 +104,7 @@ class Resolver(asyncio.DatagramProtocol):
             self._ipv6, self._ipv6_until = has_ipv6(), now + 1.0
         return self._ipv6
 
-    async def _addresses(self, name: str) -> tuple[str, ...]:
+    async def _usable_addresses(self, name: str) -> tuple[str, ...]:
         if self._server is None:
             return await machine_addresses(name)
         ipv6 = asyncio.ensure_future(self._optional_ipv6_addresses(name)) if self._has_ipv6() else None
@@ -101,9 +128,7 @@ class Resolver(asyncio.DatagramProtocol):
             return ()
 
     async def _query(self, name: str, kind: str) -> dns_wire.DnsResponse:
-        answer = dns_wire.parse(await self._exchange(name, kind))
-        if answer is not None and answer.truncated:
-            answer = dns_wire.parse(await self._exchange_tcp(name, kind))
+        answer = dns_wire.parse(await self.exchange(name, kind))
         if answer is None:
             raise AttemptFailed("dns_malformed")
         reason = rcode_reason(answer.rcode)
@@ -185,16 +210,6 @@ class Resolver(asyncio.DatagramProtocol):
         self.error_received(exc or ConnectionAbortedError("closed"))
 
 
-@lru_cache(maxsize=256)
-def is_address(host: str) -> bool:
-    """Return True if ``host`` is an IP address rather than a name."""
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return False
-    return True
-
-
 _GAI_REASONS = {socket.EAI_NONAME: "dns_nxdomain", socket.EAI_AGAIN: "dns_servfail"}
 
 
@@ -203,14 +218,7 @@ async def machine_addresses(name: str) -> tuple[str, ...]:
 
     As with a name server, IPv6 addresses are included only if the machine has IPv6 or there are no others.
     """
-    try:
-        addresses = await _look_up(name)
-    except socket.gaierror as error:
-        if not has_network():
-            raise AttemptFailed("no_network", str(error)) from error
-        raise AttemptFailed(_GAI_REASONS.get(error.errno or 0, "dns_servfail"), str(error)) from error
-    except UnicodeError as error:
-        raise AttemptFailed("dns_nxdomain", f"{name} cannot be a name: {error}") from error
+    addresses = await _look_up(name, socket.AI_ADDRCONFIG)
     ipv4, ipv6 = (
         {address for address in addresses if ":" not in address},
         {address for address in addresses if ":" in address},
@@ -220,21 +228,27 @@ async def machine_addresses(name: str) -> tuple[str, ...]:
     return tuple(sorted(ipv4 | (ipv6 - {"::1"} if both else set()) or ipv6))
 
 
-async def _look_up(name: str) -> list[str]:
+async def _look_up(name: str, flags: int) -> list[str]:
     """Call ``getaddrinfo`` in a new thread, since hanging lookups would exhaust a pool and block all other names."""
     result: Future[list[str]] = Future()
     result.set_running_or_notify_cancel()
 
     def resolve() -> None:
         try:
-            # Only the versions of IP that this machine has.
-            entries = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM, flags=socket.AI_ADDRCONFIG)
+            entries = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM, flags=flags)
             result.set_result([str(entry[4][0]) for entry in entries])
         except Exception as error:  # noqa: BLE001 -- re-raised in the waiting task
             result.set_exception(error)
 
     Thread(target=resolve, name=f"look up {name}", daemon=True).start()
-    return await asyncio.wrap_future(result)
+    try:
+        return await asyncio.wrap_future(result)
+    except socket.gaierror as error:
+        if not has_network():
+            raise AttemptFailed("no_network", str(error)) from error
+        raise AttemptFailed(_GAI_REASONS.get(error.errno or 0, "dns_servfail"), str(error)) from error
+    except UnicodeError as error:
+        raise AttemptFailed("dns_nxdomain", f"{name} cannot be a name: {error}") from error
 
 
 def _normalize_name(name: str) -> str:

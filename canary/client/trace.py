@@ -2,7 +2,7 @@
 
 import msgspec
 
-from canary.client.classify import Verdict, failed
+from canary.client.classify import Verdict, failed, timeout_reason
 from fivenines_core.wire.observation import Phase
 from fivenines_core.wire.steps import TimedStep
 
@@ -29,13 +29,15 @@ class Trace(msgspec.Struct):
     address: str | None = None
     status: int | None = None
     headers: dict[str, str] = msgspec.field(default_factory=dict)
+    """By lower-case name. The values of a repeated header are joined by commas."""
+    repeated_headers: dict[str, list[str]] | None = None
     body: bytes = b""
     dns_ms: float | None = None
     tcp_ms: float | None = None
     tls_ms: float | None = None
     http_ms: float | None = None
     certificate_days: float | None = None
-    """Days until the certificate expires. Only TLS checks set it."""
+    """Days until the first certificate of the chain expires. Only checks set it."""
     warning: Verdict | None = None
     """A problem that needs attention although the attempt succeeded."""
     attributes: dict[str, str] | None = None
@@ -46,6 +48,8 @@ class Trace(msgspec.Struct):
     """The step that failed, which messages name in place of the whole check."""
     final_url: str | None = None
     """The last URL that redirects led to, without secrets."""
+    awaited_proxy: str | None = None
+    """The proxy's ``HOST:PORT``, while the attempt is trying to reach it."""
     ended: float = 0.0
     verdict: Verdict | None = None
 
@@ -58,3 +62,16 @@ class Trace(msgspec.Struct):
     def fail(self, reason: str, detail: str | None = None) -> None:
         """Record that the current step failed."""
         self.verdict = failed(reason, self.phase, detail)
+
+    def time_out(self) -> None:
+        """Record that the deadline passed in the current step."""
+        if self.awaited_proxy is None:
+            self.fail(timeout_reason(self.phase))
+        else:
+            self.fail("proxy_unreachable", f"{self.awaited_proxy}: timeout")
+
+    def header_values(self, name: str) -> list[str]:
+        """Return the value of each response header line with this lower-case name, in order."""
+        if self.repeated_headers and name in self.repeated_headers:
+            return self.repeated_headers[name]
+        return [self.headers[name]] if name in self.headers else []

@@ -64,7 +64,7 @@ class EndpointConfig(Frozen):
         "in an AWS host name.",
     )
     addresses: tuple[Address, ...] = Field(
-        (), description="The IP addresses to probe in rotation. If empty, the host name is resolved."
+        (), description="The addresses (IP or IP:port) to probe in rotation. If empty, the host name is resolved."
     )
     operations: tuple[OperationName, ...] | None = Field(
         None,

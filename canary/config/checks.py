@@ -3,11 +3,13 @@
 import ipaddress
 import re
 from abc import abstractmethod
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
+from canary.config.connection import IpSettings
 from canary.config.json_path import parse_path
+from canary.config.names import format_address, host_and_port, is_address
 
 
 def _validate_pattern(text: str) -> str:
@@ -31,9 +33,11 @@ def _validate_one_line(text: str) -> str:
 
 def _normalize_address(text: str) -> str:
     try:
-        return str(ipaddress.ip_address(text.strip("[]")))
+        host, port = host_and_port(text, 0)
+        ip = str(ipaddress.ip_address(host))
     except ValueError as error:
-        raise ValueError(f"not an IP address: {text} (the port is the check's own)") from error
+        raise ValueError(f"not an IP address: {text}; write 10.0.1.5, 10.0.1.5:8000 or '[::1]:8000'") from error
+    return format_address(ip, port) if port else ip
 
 
 def _normalize_header_name(text: str) -> str:
@@ -104,11 +108,11 @@ class Check(BaseModel):
         return self.request_summary
 
 
-class AddressedCheck(Check):
+class AddressedCheck(IpSettings, Check):
     """A check of a target that may have several addresses."""
 
     addresses: tuple[Address, ...] = Field(
-        (), description="The IP addresses to probe in rotation. If empty, the host name is resolved."
+        (), description="The addresses (IP or IP:port) to probe in rotation. If empty, the host name is resolved."
     )
 
     @property
@@ -120,3 +124,11 @@ class AddressedCheck(Check):
     @abstractmethod
     def host_and_port(self) -> tuple[str, int]:
         """The host name and port of the target."""
+
+    @model_validator(mode="after")
+    def _check_ip_version(self) -> Self:
+        if self.ip in (4, 6):
+            for host in [host_and_port(address, 0)[0] for address in self.addresses] or [self.host_and_port[0]]:
+                if is_address(host) and ipaddress.ip_address(host).version != self.ip:
+                    raise ValueError(f"{host} is not an IPv{self.ip} address; remove ip, or change the address")
+        return self

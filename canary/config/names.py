@@ -1,6 +1,7 @@
 """Validate and normalize the host names, name servers and ``HOST:PORT`` values in the configuration (pure)."""
 
 import ipaddress
+from functools import lru_cache
 from typing import Annotated
 from urllib.parse import urlsplit
 
@@ -40,6 +41,22 @@ def _normalize_name_server(text: str) -> str:
     return f"[{address}]:{DNS_PORT}" if address.version == 6 else f"{address}:{DNS_PORT}"
 
 
+@lru_cache(maxsize=256)
+def is_address(host: str) -> bool:
+    """Return True if ``host`` is an IP address rather than a name."""
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
+
+
+def format_address(ip: str, port: int) -> str:
+    """Return ``IP:port``, with an IPv6 address in brackets."""
+    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
+
+
+@lru_cache(maxsize=4096)
 def host_and_port(text: str, port: int) -> tuple[str, int]:
     """Split ``HOST`` or ``HOST:PORT``, with ``port`` as the default.
 

@@ -5,7 +5,6 @@ from abc import abstractmethod
 from time import monotonic
 from typing import Any, ClassVar
 
-from canary.client.classify import timeout_reason
 from canary.client.pooled_attempt import record_failure
 from canary.client.probe import HostTools, Probe
 from canary.client.trace import AttemptFailed, Trace
@@ -60,7 +59,7 @@ class SimpleKind(Kind):
             async with asyncio.timeout(probe.deadline - monotonic()):
                 await self.run(probe)
         except TimeoutError:
-            trace.fail(timeout_reason(trace.phase))
+            trace.time_out()
         except (AttemptFailed, OSError) as error:
             record_failure(trace, error)
         trace.ended = monotonic()

@@ -1,44 +1,38 @@
-"""The ``tls`` check: a handshake, and the time until the certificate expires (shell)."""
+"""The ``tls`` check: a handshake, at once or after STARTTLS, and the time until a certificate expires (shell)."""
 
 import asyncio
-import time
-from pathlib import Path
+import contextlib
+import socket
+from functools import partial
 from time import monotonic
 from typing import Any, Literal
 from urllib.parse import urlsplit
 
-from cryptography import x509
 from pydantic import Field
 
-from canary.client.classify import failed
+from canary.client.client_certificate import HANG_UPS, explain_hang_up, refusal_wait_seconds
+from canary.client.connection import ConnectionLost, open_stream
+from canary.client.dialer import prepare_connection
 from canary.client.probe import Probe
+from canary.client.starttls import DEFAULT_PORTS, StartTls, request_tls
+from canary.client.trace import Trace
 from canary.config.checks import AddressedCheck
+from canary.config.connection import ConnectionSettings
 from canary.config.names import HostName
 from canary.kinds.kind import SimpleKind
 from fivenines_core.wire.observation import Phase
 
-DAY_SECONDS = 86400.0
 
-
-class TlsCheck(AddressedCheck, SimpleKind):
-    """A TLS handshake that verifies the chain and host name, and checks the days until the certificate expires."""
+class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):
+    """A TLS handshake that verifies the chain and host name, and checks the days until a certificate expires."""
 
     schemes, example = ("tls",), "tls://HOST"
 
     kind: Literal["tls"]
     host: HostName
     port: int = Field(443, ge=1, le=65535)
-    server_name: HostName | None = Field(
-        None, description="The name that is sent as SNI and that the certificate must be valid for. Defaults to host."
-    )
-    ca_file: Path | None = Field(
-        None, description="The CA file that verifies the server's certificate. Defaults to the system's CAs."
-    )
-    min_days: float | None = Field(
-        None,
-        ge=0,
-        description="A ticket is opened when the certificate expires in fewer than this many days. Defaults to "
-        "14, or to a sixth of the certificate's validity period if that is less.",
+    starttls: StartTls | None = Field(
+        None, description="The protocol in which to request TLS, on a port that begins in plain text."
     )
 
     @property
@@ -62,36 +56,47 @@ class TlsCheck(AddressedCheck, SimpleKind):
         url = urlsplit(written.pop("url"))
         if not url.hostname:
             raise ValueError(f"write {cls.example}")
-        return {"host": url.hostname, "port": url.port or 443} | written
+        port = url.port or DEFAULT_PORTS.get(str(written.get("starttls")), 443)
+        return {"host": url.hostname, "port": port} | written
+
+    def prepare(self) -> None:
+        """Load the CA file, the client certificate and the proxy's password."""
+        prepare_connection(self)
 
     async def run(self, probe: Probe) -> None:
-        """Shake hands, and warn if the certificate expires soon."""
-        trace, context = probe.trace, probe.tools.client(self.ca_file).tls
-        async with probe.connected(self) as sock:
-            trace.phase = Phase.TLS
-            began = monotonic()
-            transport, _ = await asyncio.get_running_loop().create_connection(
-                asyncio.Protocol, sock=sock, ssl=context, server_hostname=self.server_name or self.host
-            )
-            trace.tls_ms = (monotonic() - began) * 1000
-            try:
-                der = transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
-            finally:
-                transport.abort()
-        certificate = x509.load_der_x509_certificate(der)
-        expiry, validity = (
-            certificate.not_valid_after_utc,
-            certificate.not_valid_after_utc - certificate.not_valid_before_utc,
-        )
-        days_left = trace.certificate_days = (expiry.timestamp() - time.time()) / DAY_SECONDS
-        if days_left < min_days_left(self, validity.total_seconds() / DAY_SECONDS):
-            trace.warning = failed("certificate_expires_soon", Phase.TLS, f"ends at {expiry:%Y-%m-%d %H:%M} UTC")
+        """Shake hands, and warn if a certificate expires soon."""
+        with await self._connect(probe) as sock:
+            async with open_stream(sock) as (reader, writer):
+                await probe.start_tls(writer, self, self.host)
+                if self.certificate_file:
+                    await _wait_for_refusal(reader, probe)
+
+    async def attempt(self, probe: Probe) -> Trace:
+        """Run the probe, and find out whether a failed handshake is due to the client certificate."""
+        trace = await super().attempt(probe)
+        if trace.phase is Phase.TLS:
+            again = Probe(probe.tools, probe.turn, probe.deadline, trace.address)
+            await explain_hang_up(trace, partial(self._connect, again), self, self.host, probe.deadline)
+        if trace.tls_ms is not None and trace.verdict and trace.verdict.reason in HANG_UPS:
+            trace.verdict = None  # a server may close the connection of a client that it has accepted
+        return trace
+
+    async def _connect(self, probe: Probe) -> socket.socket:
+        """Return a socket on which the server expects the handshake."""
+        sock = await probe.open_socket(self)
+        try:
+            if self.starttls:
+                probe.trace.phase = Phase.WAIT
+                await request_tls(sock, self.starttls)
+        except BaseException:
+            sock.close()
+            raise
+        return sock
 
 
-def min_days_left(check: TlsCheck, validity_days: float) -> float:
-    """Return the days that a certificate valid for ``validity_days`` must have left.
-
-    Certbot renews with a third of the validity left, or half if that is under ten days (EFF, "Certbot 4.0: Long Live
-    Short-Lived Certs!"). So with a sixth left, renewal is overdue.
-    """
-    return min(14.0, validity_days / 6) if check.min_days is None else check.min_days
+async def _wait_for_refusal(reader: asyncio.StreamReader, probe: Probe) -> None:
+    """Wait briefly, since in TLS 1.3 a server refuses a client certificate only after the handshake."""
+    seconds = min(refusal_wait_seconds((probe.trace.tls_ms or 0) / 1000), (probe.deadline - monotonic()) / 2)
+    with contextlib.suppress(TimeoutError):
+        if not await asyncio.wait_for(reader.read(1), seconds):
+            raise ConnectionLost("closed by the peer")

@@ -12,7 +12,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 from urllib.parse import urlsplit
 
-from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
+from canary.client.connection import HttpConnection, open_http, open_tcp
+from canary.client.response import MalformedHttp, Response
 from canary.config.transport import JetStreamConfig
 from canary.reporting.http import bearer
 from fivenines_core.io.nats_access import connect

@@ -12,7 +12,8 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
+from canary.client.connection import HttpConnection, open_http, open_tcp
+from canary.client.response import MalformedHttp, Response
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.transport import SendResult
 from fivenines_core.model.masking import without_secrets

@@ -22,6 +22,7 @@ from canary.reporting.probe_stats import ProbeStats
 from canary.schedule.plan import Cell, Host
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import Series
 
 STOOD_STILL_SECONDS = 5.0
@@ -49,6 +50,12 @@ class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     one_partition: bool = True
     level: Level = Level.ATTEMPT
     request_summary: str | None = None
+
+
+def _is_own_fault(result: ProbeResult) -> bool:
+    """Return True if this host could not make the probe. A store's refusals of our key are evaluated elsewhere."""
+    reason = result.verdict.reason
+    return reason in OWN_FAULTS and (reason == "no_network" or result.cell.operation is OperationClass.CHECK)
 
 
 def _round(milliseconds: float) -> float:
@@ -86,13 +93,13 @@ class Recorder:
         self._counters: dict[tuple[Cell, str, Level, RequestPath], tuple[SeriesCounter, ProbeStats]] = {}
 
     def record(self, result: ProbeResult) -> bool:
-        """Count the result. Return False if it is discarded because this host stalled or has no network."""
+        """Count the result. Return False if it is discarded because this host stalled or is at fault."""
         verdict, trace = result.verdict, result.trace
         min_stall = 0.0 if verdict.reason in TIMEOUT_REASONS else STOOD_STILL_SECONDS
         host_stalled = verdict.outcome.is_bad and self._lag_ticker.stalled_during(
             result.intended, trace.ended, min_stall
         )
-        if host_stalled or verdict.reason == "no_network":
+        if host_stalled or _is_own_fault(result):
             if result.level is Level.ATTEMPT:
                 self.unobserved(result.cell, result.intended, "host_lag" if host_stalled else verdict.reason)
             return False

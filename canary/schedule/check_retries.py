@@ -12,9 +12,9 @@ import heapq
 import math
 from collections.abc import Iterable
 
-from canary.client.path import format_address
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck, Check
+from canary.config.names import format_address, host_and_port
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import cells
 from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, Trigger
@@ -48,7 +48,7 @@ def retry_settings(check: Check, config: CanaryConfig) -> RetrySettings:
 def _configured_addresses(check: Check) -> list[str]:
     if not isinstance(check, AddressedCheck):
         return []
-    return [format_address(ip, check.host_and_port[1]) for ip in check.addresses]
+    return [format_address(*host_and_port(address, check.host_and_port[1])) for address in check.addresses]
 
 
 class _AddressBook:

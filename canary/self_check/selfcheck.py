@@ -15,10 +15,12 @@ from time import monotonic
 import msgspec
 
 from canary.client.clock import Clock
-from canary.client.connection import MalformedHttp, connect
+from canary.client.connection import connect
 from canary.client.network import Network
-from canary.client.resolver import is_address, machine_addresses
+from canary.client.resolver import machine_addresses
+from canary.client.response import MalformedHttp
 from canary.client.trace import AttemptFailed
+from canary.config.names import is_address
 from canary.self_check.host_health import EchoResult, HostHealth, LagLog, SelfCheckResult
 from fivenines_core.wire.series import Health
 

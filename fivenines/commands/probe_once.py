@@ -7,12 +7,12 @@ import asyncio
 from collections.abc import Iterable
 from time import monotonic
 
-from canary.client.attempt import tls_context
 from canary.client.classify import Verdict, failed
 from canary.client.faults import Component
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.resolver import Resolver
+from canary.client.tls import tls_context
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
 from canary.kinds.http import HttpCheck

@@ -41,6 +41,7 @@ def _wrong(phrase: str, step: str, setting: str = "") -> Reason:
 
 NETWORK_REASONS = {
     "no_network": Reason(_UNREACHABLE, "the canary has no network", "check the canary host's interfaces and routes"),
+    "no_ipv6": Reason(_UNREACHABLE, "the canary has no IPv6", "give the canary's machine an IPv6 route", "ip"),
     "dns_empty": Reason(_UNREACHABLE, "DNS name has no address", _CHECK_RECORDS),
     "dns_nxdomain": Reason(_UNREACHABLE, "DNS name does not exist", _CHECK_RECORDS, "the host name"),
     "dns_servfail": Reason(_UNREACHABLE, "DNS server failure", _CHECK_NAME_SERVERS),
@@ -71,6 +72,26 @@ NETWORK_REASONS = {
     "certificate_other": Reason(_UNREACHABLE, "invalid certificate", "check the certificate", has_detail=True),
     "tls_error": Reason(
         _UNREACHABLE, "TLS handshake failed", "check its TLS settings", "http:// or https://", has_detail=True
+    ),
+    "client_certificate_refused": Reason(
+        _UNREACHABLE,
+        "client certificate missing or refused",
+        "check that the client certificate is valid and that the server trusts its CA",
+        "certificate_file",
+        has_detail=True,
+    ),
+    "starttls_refused": Reason(_FAULT, "STARTTLS failed", "check its TLS settings", "starttls", has_detail=True),
+    "proxy_unreachable": Reason(
+        _UNREACHABLE, "proxy unreachable", "check the proxy; the service may be healthy", "proxy", has_detail=True
+    ),
+    "proxy_login_refused": Reason(
+        _UNREACHABLE, "proxy login refused", "check the proxy's user and password", "proxy", has_detail=True
+    ),
+    "proxy_refused": Reason(
+        _UNREACHABLE, "proxy refused the request", "check the proxy's type and access rules", "proxy", has_detail=True
+    ),
+    "proxy_connect_failed": Reason(
+        _UNREACHABLE, "proxy cannot reach it", "check that it is running, then the proxy's log", has_detail=True
     ),
     "deadline": Reason(_TIMEOUT, "timeout", "check its load and its dependencies", "within (deadline_seconds)"),
 }

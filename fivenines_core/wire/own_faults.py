@@ -8,6 +8,7 @@ from types import MappingProxyType
 OWN_FAULTS = MappingProxyType(
     {
         "no_network": "the canary's machine has no network",
+        "no_ipv6": "the canary's machine has no IPv6 route: give it one, or remove `ip: 6`",
         "key_missing": "the canary has no key",
         "key_expired": "the canary's key has expired",
         "key_refused": "the canary's key is unknown, or its secret is wrong",

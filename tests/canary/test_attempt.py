@@ -10,13 +10,14 @@ from typing import Any
 
 import pytest
 
-from canary.client.attempt import AttemptRequest, HttpClient, tls_context
+from canary.client.attempt import AttemptRequest, HttpClient
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.signature import Signer
+from canary.client.tls import tls_context
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
 from canary.kinds.dynamodb import requests

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from pydantic import TypeAdapter, ValidationError
 
+from canary.client.expiry import default_min_days
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
 from canary.client.path import PathMap
@@ -24,7 +25,7 @@ from canary.kinds import python as python_kind
 from canary.kinds.python import load_probe
 from canary.kinds.registry import AnyCheck, CanarySection
 from canary.kinds.runner import CheckRunner
-from canary.kinds.tls import TlsCheck, min_days_left
+from canary.kinds.tls import TlsCheck
 from canary.probes.python import ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from fivenines_core.wire.observation import Outcome, Phase
@@ -343,7 +344,7 @@ def test_a_certificate_may_have_as_few_days_left_as_its_life_allows(life: float,
     values = {"kind": "tls", "host": "shop.test"}
     for wanted, expected in ((check(**values), least), (check(**values, min_days=30), 30.0)):
         assert isinstance(wanted, TlsCheck)
-        assert min_days_left(wanted, life) == expected
+        assert (default_min_days(life) if wanted.min_days is None else wanted.min_days) == expected
 
 
 @pytest.mark.parametrize(
@@ -458,7 +459,7 @@ async def test_a_sick_hosts_checks_hang_like_its_probes() -> None:
         {"kind": "http", "url": "http://x/", "expect_body_pattern": "("},
         {"kind": "http", "url": "http://x/", "method": "HEAD"},
         {"kind": "tcp", "host": "x", "port": 70000},
-        {"kind": "tcp", "host": "x", "port": 7, "addresses": ["10.0.0.1:7"]},
+        {"kind": "tcp", "host": "x", "port": 7, "addresses": ["10.0.0.1:0"]},
         {"kind": "dns", "query": "x", "type": "ANY"},
         {"kind": "smoke"},
         {"kind": "tls", "host": "x", "name": "two words"},

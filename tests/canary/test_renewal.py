@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from canary.client import credentials
-from canary.client.attempt import tls_context
 from canary.client.signature import Signer
+from canary.client.tls import reloading_context
 from canary.config import CanaryConfig
 from canary.config.transport import CollectorTlsConfig
 from canary.kinds.dynamodb.store import renewed_secret
@@ -89,7 +89,7 @@ def test_a_verdict_on_a_certificate_is_the_same_with_every_python(monkeypatch: p
         context.verify_flags |= ssl.VERIFY_X509_STRICT
         return context
 
-    usual = tls_context.__wrapped__(None)().verify_flags
+    usual = reloading_context.__wrapped__(None, None, None, True, ())().verify_flags
     monkeypatch.setattr(ssl, "create_default_context", strict)
-    assert tls_context.__wrapped__(None)().verify_flags == usual
+    assert reloading_context.__wrapped__(None, None, None, True, ())().verify_flags == usual
     assert not usual & ssl.VERIFY_X509_STRICT

@@ -97,5 +97,5 @@ async def test_a_name_server_that_keeps_silent_about_ipv6_delays_no_attempt(monk
 
 
 def test_an_ipv6_address_stands_in_brackets_in_the_host_header() -> None:
-    endpoint = EndpointConfig(name="it", host="::1", port=80, tls=False)
+    endpoint = EndpointConfig(name="it", host="::1", port=0, tls=False)
     assert [_host_header(endpoint, port) for port in (80, 5000)] == ["[::1]", "[::1]:5000"]

@@ -10,13 +10,14 @@ import boto3
 import pytest
 from moto.server import ThreadedMotoServer
 
-from canary.client.attempt import AttemptRequest, HttpClient, tls_context
+from canary.client.attempt import AttemptRequest, HttpClient
 from canary.client.faults import Component
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.signature import Signer
+from canary.client.tls import tls_context
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
 from canary.kinds.dynamodb import requests

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner, Result
 
-from canary.client.attempt import tls_context
+from canary.client.tls import reloading_context
 from canary.kinds.http import HttpCheck
 from fivenines.cli import app
 from fivenines.config import load
@@ -30,9 +30,9 @@ def authority(here: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ssl.SSLCo
     """A server's certificate that this machine trusts, valid for 30 days."""
     context, file = certificate(here.parent, days=30.5, hosts=("127.0.0.1",))
     monkeypatch.setenv("SSL_CERT_FILE", str(file))
-    tls_context.cache_clear()
+    reloading_context.cache_clear()
     yield context
-    tls_context.cache_clear()
+    reloading_context.cache_clear()
 
 
 def watch(*arguments: str) -> Result:

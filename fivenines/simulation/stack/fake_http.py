@@ -19,7 +19,8 @@ import msgspec
 from aiohttp.client_reqrep import ConnectionKey
 from multidict import CIMultiDict
 
-from canary.client.connection import ConnectionLost, HttpConnection, MalformedHttp, connect
+from canary.client.connection import ConnectionLost, HttpConnection, connect
+from canary.client.response import MalformedHttp
 from cluster.api.connection import Connections, Limits, Request, Response
 from cluster.config.topology import Address
 

@@ -1,0 +1,76 @@
+"""Read when the certificates of a TLS connection expire, and decide whether to warn (shell)."""
+
+import ssl
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import lru_cache
+from typing import Any
+
+from canary.client.classify import Verdict, failed
+from canary.client.trace import Trace
+from fivenines_core.wire.observation import Phase
+
+DAY_SECONDS = 86400.0
+DEFAULT_MIN_DAYS = 14.0
+
+
+@dataclass(frozen=True, slots=True)
+class Certificate:
+    """A certificate's expiry in UTC epoch seconds, the length of its validity, and the warning to give about it."""
+
+    expires_at: float
+    validity_days: float
+    warning: Verdict
+
+
+Chain = tuple[Certificate, ...]
+"""The certificates from a server's own to the trusted one, ordered by expiry."""
+
+
+def read_chain(ssl_object: ssl.SSLObject | None) -> Chain:
+    """Return the chain that OpenSSL built in the handshake. It leaves out certificates that were sent needlessly."""
+    if ssl_object is None:
+        return ()
+    # Python 3.13 made this method public. The private one exists since 3.10, and spares encoding the certificates.
+    return _parse_chain(tuple(ssl_object._sslobj.get_verified_chain() or ()))  # type: ignore[attr-defined]
+
+
+@lru_cache(maxsize=1024)
+def _parse_chain(certificates: tuple[Any, ...]) -> Chain:
+    chain = (_parse(certificate.get_info(), is_issuer=depth > 0) for depth, certificate in enumerate(certificates))
+    return tuple(sorted(chain, key=lambda certificate: certificate.expires_at))
+
+
+def _parse(info: dict[str, Any], *, is_issuer: bool) -> Certificate:
+    start, end = ssl.cert_time_to_seconds(info["notBefore"]), ssl.cert_time_to_seconds(info["notAfter"])
+    detail = f"ends at {datetime.fromtimestamp(end, UTC):%Y-%m-%d %H:%M} UTC"
+    if is_issuer:
+        name = dict(pair for part in info["subject"] for pair in part).get("commonName", "")
+        detail += f" with its issuer {''.join(filter(str.isprintable, name))}".rstrip()
+    return Certificate(end, (end - start) / DAY_SECONDS, failed("certificate_expires_soon", Phase.TLS, detail))
+
+
+def default_min_days(validity_days: float) -> float:
+    """Return the days that a certificate valid for ``validity_days`` must have left.
+
+    Certbot renews with a third of the validity left, or half if that is under ten days (EFF, "Certbot 4.0: Long Live
+    Short-Lived Certs!"). So with a sixth left, renewal is overdue.
+    """
+    return min(DEFAULT_MIN_DAYS, validity_days / 6)
+
+
+def expiry_warning(chain: Chain, min_days: float | None, at: float) -> Verdict | None:
+    """Return the warning about the first certificate that has too few days left at UTC time ``at``."""
+    if min_days == 0:
+        return None
+    for certificate in chain:
+        if certificate.expires_at - at < (min_days or default_min_days(certificate.validity_days)) * DAY_SECONDS:
+            return certificate.warning
+    return None
+
+
+def record_expiry(trace: Trace, chain: Chain, min_days: float | None, at: float) -> None:
+    """Record in ``trace`` the days that the chain has left at UTC time ``at``, and any warning."""
+    if chain:
+        trace.certificate_days = (chain[0].expires_at - at) / DAY_SECONDS
+        trace.warning = expiry_warning(chain, min_days, at)

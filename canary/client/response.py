@@ -1,0 +1,211 @@
+"""Parse one HTTP/1 response as its bytes arrive (pure).
+
+It accepts what curl accepts, because a site that works for its users is healthy. The parsers of servers and proxies,
+such as llhttp, are stricter on purpose: they guard against request smuggling, which cannot affect a probe.
+"""
+
+import re
+from functools import lru_cache
+
+import msgspec
+
+MAX_BODY_BYTES = 1024 * 1024
+MAX_HEADER_BYTES = 300 * 1024
+"""curl's limit. Informational responses and trailers count towards it."""
+MAX_CHUNK_LINE_BYTES = 16 * 1024
+
+_HEAD_END = re.compile(rb"\n\r?\n")
+_STATUS_LINE = re.compile(r"HTTP/(\d(?:\.\d)?)[ \t]+([1-9]\d\d)(?!\d)", re.IGNORECASE)
+_FOLD = re.compile(r"\r?\n[ \t]+")
+_LENGTH = re.compile(r"\+?([0-9]{1,30})")
+_CHUNK_SIZE = re.compile(rb"[0-9A-Fa-f]{1,16}(?![0-9A-Fa-f])")
+
+
+class MalformedHttp(Exception):
+    """The response is not HTTP, or its headers are too large."""
+
+
+class Response(msgspec.Struct, gc=False):
+    """An HTTP response. ``body`` is cut off shortly after ``MAX_BODY_BYTES``.
+
+    ``headers`` has lower-case names, and joins the distinct values of a repeated header by commas. ``repeated_headers``
+    has each line of such a header.
+    """
+
+    status: int
+    headers: dict[str, str]
+    repeated_headers: dict[str, list[str]] | None = None
+    body: bytes = b""
+
+
+class ResponseParser:
+    """Parses the response to one request. ``keep_alive`` becomes True if the connection can carry another request."""
+
+    __slots__ = ("_body", "_chunks", "_head", "_header_bytes", "_is_head_request", "_length", "_pending", "keep_alive")
+
+    def __init__(self, is_head_request: bool) -> None:
+        self._is_head_request = is_head_request
+        self._pending = b""
+        self._header_bytes = 0
+        self._head: Response | None = None
+        self._length: int | None = None
+        self._chunks: _ChunkDecoder | None = None
+        self._body = bytearray()
+        self.keep_alive = False
+
+    @property
+    def has_begun(self) -> bool:
+        """True if any part of a response has arrived."""
+        return bool(self._header_bytes or self._pending)
+
+    def feed(self, data: bytes) -> Response | None:
+        """Return the response once it is complete, or its body is too large. Raises :class:`MalformedHttp`."""
+        if self._head is None:
+            data = self._read_head(data)
+        response = self._head
+        if response is None:
+            return None
+        body, length = self._body, self._length
+        if self._chunks is not None:
+            surplus = self._chunks.decode(data, body)
+        elif len(data) == length and not body:
+            response.body = data
+            return response
+        else:
+            body += data
+            surplus = len(body) - length if length is not None and len(body) >= length else None
+        if surplus is None and len(body) <= MAX_BODY_BYTES:
+            return None
+        self.keep_alive &= surplus == 0
+        response.body = bytes(body[:length])
+        return response
+
+    def finish(self) -> Response | None:
+        """Return the response if the end of the connection completes it (RFC 9112, section 6.3)."""
+        if self._head is None and self._pending.endswith(b"\n") and (response := self.feed(b"\n")):
+            return response
+        return None if self._chunks else self.open_ended()
+
+    def open_ended(self) -> Response | None:
+        """Return the response so far, if its headers are complete and do not say how long its body is."""
+        if self._head is None or self._length is not None:
+            return None
+        return msgspec.structs.replace(self._head, body=bytes(self._body))
+
+    def _read_head(self, data: bytes) -> bytes:
+        """Consume the status line and headers, skipping informational responses, and return what follows them."""
+        searched = len(self._pending) - 2
+        data = (self._pending + data).lstrip(b"\r\n")
+        while end := _HEAD_END.search(data, searched):
+            self._header_bytes += end.end()
+            if self._header_bytes > MAX_HEADER_BYTES:
+                raise MalformedHttp("the headers are too large")
+            response, is_http_1_0 = _parse_head(data[: end.start()].decode("latin-1"))
+            if response.status >= 200 or response.status == 101:
+                self._begin_body(response, is_http_1_0)
+                return data[end.end() :]
+            data, searched = data[end.end() :].lstrip(b"\r\n"), 0
+        if not b"HTTP/".startswith(data[:5].upper()):
+            raise MalformedHttp("no HTTP status line")
+        if len(data) > MAX_HEADER_BYTES:
+            raise MalformedHttp("the headers are too large")
+        self._pending = data
+        return b""
+
+    def _begin_body(self, response: Response, is_http_1_0: bool) -> None:
+        self._head, headers = response, response.headers
+        connection = headers.get("connection", "").lower()
+        self.keep_alive = ("keep-alive" in connection or not is_http_1_0) and "close" not in connection
+        if self._is_head_request or response.status in (101, 204, 304):
+            self._length = 0
+            self.keep_alive &= response.status != 101
+        elif "transfer-encoding" in headers and "chunked" in headers["transfer-encoding"].lower():
+            self._chunks = _ChunkDecoder()
+        elif "content-length" in headers:
+            self._length = _parse_length(headers["content-length"])
+
+
+def _parse_head(text: str) -> tuple[Response, bool]:
+    """Return the response without its body, and whether it is HTTP/1.0."""
+    if "\0" in text:
+        raise MalformedHttp("a header has a null byte")
+    if "\n " in text or "\n\t" in text:
+        text = _FOLD.sub(" ", text)
+    status_line, *lines = text.split("\n")
+    status, is_http_1_0 = _parse_status_line(status_line[:32])
+    headers: dict[str, str] = {}
+    repeated: dict[str, list[str]] = {}
+    for line in lines:
+        name, colon, value = line.partition(":")
+        if not colon:
+            raise MalformedHttp("a header has no colon")
+        name = name.lower()
+        if name in headers:
+            repeated.setdefault(name, [headers[name]]).append(value.strip(" \t\r"))
+        else:
+            headers[name] = value.strip(" \t\r")
+    if not repeated:
+        return Response(status, headers), is_http_1_0
+    headers |= {name: ", ".join(dict.fromkeys(values)) for name, values in repeated.items()}
+    return Response(status, headers, repeated), is_http_1_0
+
+
+@lru_cache(maxsize=256)
+def _parse_status_line(line: str) -> tuple[int, bool]:
+    match = _STATUS_LINE.match(line)
+    if match is None:
+        raise MalformedHttp("no HTTP status line")
+    return int(match[2]), match[1] == "1.0"
+
+
+def _parse_length(text: str) -> int:
+    """Return the value of Content-Length. Of several, the last one counts."""
+    match = _LENGTH.match(text.rpartition(",")[2].lstrip())
+    if match is None:
+        raise MalformedHttp("invalid Content-Length")
+    return int(match[1])
+
+
+class _ChunkDecoder:
+    """Decodes a chunked body (RFC 9112, section 7.1), and drops its trailers."""
+
+    def __init__(self) -> None:
+        self._line = b""
+        self._remaining = 0
+        self._after_chunk = False
+        self._trailer_bytes: int | None = None
+
+    def decode(self, data: bytes, body: bytearray) -> int | None:
+        """Append the content of ``data`` to ``body``. At the body's end, return the number of bytes left over."""
+        data, position = self._line + data, 0
+        while True:
+            if self._remaining:
+                piece = data[position : position + self._remaining]
+                body += piece
+                position, self._remaining = position + len(piece), self._remaining - len(piece)
+            end = data.find(b"\n", position)
+            if end < 0:
+                break
+            if self._is_last_line(data[position:end]):
+                return len(data) - end - 1
+            position = end + 1
+        self._line = data[position:]
+        if len(self._line) > MAX_CHUNK_LINE_BYTES:
+            raise MalformedHttp("invalid chunk size")
+        return None
+
+    def _is_last_line(self, line: bytes) -> bool:
+        """Consume a chunk's size, the line break after a chunk, or a trailer."""
+        if self._trailer_bytes is not None:
+            self._trailer_bytes += len(line)
+            if self._trailer_bytes > MAX_HEADER_BYTES:
+                raise MalformedHttp("the trailers are too large")
+            return line in (b"", b"\r")
+        if not self._after_chunk:
+            size = _CHUNK_SIZE.match(line)
+            if size is None:
+                raise MalformedHttp("invalid chunk size")
+            self._remaining = int(size[0], 16)
+            self._trailer_bytes = None if self._remaining else 0
+        self._after_chunk = not self._after_chunk
+        return False

@@ -1,0 +1,47 @@
+"""Build the TLS contexts of probes, and reload them when their files change (shell)."""
+
+import ssl
+from functools import cache
+from pathlib import Path
+
+from canary.config.connection import ConnectionSettings
+from fivenines_core.io.certificates import load_certificate, verifying_context
+from fivenines_core.io.reloading import ReloadingValue
+
+HTTP_ALPN = ("http/1.1",)
+
+
+def ssl_context(settings: ConnectionSettings, alpn: tuple[str, ...] = ()) -> ssl.SSLContext:
+    """Return the shared context for these settings, which offers the protocols ``alpn``. Do not change it.
+
+    Raises OSError if a file has never been usable.
+    """
+    return reloading_context(settings.ca_file, settings.certificate_file, settings.key_file, settings.verify, alpn)()
+
+
+def tls_context(ca_file: str | None) -> ReloadingValue[ssl.SSLContext]:
+    """Return the verifying context for a store's endpoints. Raises OSError if ``ca_file`` is unusable at first."""
+    return reloading_context(Path(ca_file) if ca_file else None, None, None, True, HTTP_ALPN)
+
+
+@cache
+def reloading_context(
+    ca_file: Path | None, certificate_file: Path | None, key_file: Path | None, verify: bool, alpn: tuple[str, ...]
+) -> ReloadingValue[ssl.SSLContext]:
+    """All hosts of a process share it, because loading the system's CAs blocks for a quarter of a second."""
+
+    def build() -> ssl.SSLContext:
+        context = verifying_context(ca_file)
+        # Verify alike in every Python: 3.13 rejects certificates that customers' programs accept ("What's New In
+        # Python 3.13", ssl).
+        context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
+        context.options |= ssl.OP_NO_TICKET  # every fresh handshake is a full one
+        if not verify:
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        if certificate_file is not None:
+            load_certificate(context, certificate_file, key_file or certificate_file)
+        if alpn:
+            context.set_alpn_protocols(alpn)
+        return context
+
+    return ReloadingValue(build, ca_file, certificate_file, key_file)
