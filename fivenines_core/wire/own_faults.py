@@ -9,6 +9,9 @@ OWN_FAULTS = MappingProxyType(
     {
         "no_network": "the canary's machine has no network",
         "no_ipv6": "the canary's machine has no IPv6 route: give it one, or remove `ip: 6`",
+        "ping_not_permitted": "the canary may not ping: add its group to the sysctl net.ipv4.ping_group_range",
+        "command_not_started": "the check's command is missing or not executable: `fivenines config check` says why",
+        "write_not_permitted": "the check's database user may not write: grant that, or remove `write`",
         "key_missing": "the canary has no key",
         "key_expired": "the canary's key has expired",
         "key_refused": "the canary's key is unknown, or its secret is wrong",
@@ -18,3 +21,6 @@ OWN_FAULTS = MappingProxyType(
     }
 )
 """The message shown to users, by reason code."""
+
+STILL_RUNNING = "still_running"
+"""A probe was left out because the check's previous one had not ended. It is unobserved too, but opens no ticket."""
