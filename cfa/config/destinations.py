@@ -1,7 +1,7 @@
 """Settings for notifications: destinations, routes, escalations, the heartbeat and the standby engine.
 
-The configuration never holds a secret, only the path of the file that does. A URL with a user name or password is
-rejected, because URLs are shown in logs and in the console.
+A secret comes from a file, or from a setting that the user fills with ``${NAME}``. A URL with a user name or password is
+rejected, because URLs are shown in logs and in the console. Those of Slack and Apprise are never shown.
 """
 
 import ipaddress
@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Literal, Self
 from urllib.parse import urlsplit
 
-from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
+from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 DestinationKind = Literal["log", "webhook", "alertmanager", "pagerduty", "slack", "smtp", "apprise"]
 NotifiedSeverity = Literal["page", "ticket"]
@@ -24,10 +24,10 @@ _REQUIRED_FIELDS: dict[DestinationKind, tuple[tuple[str, ...], ...]] = {
     "log": (),
     "webhook": (("url", "url_file"),),
     "alertmanager": (("url", "url_file"),),
-    "pagerduty": (("routing_key_file",),),
-    "slack": (("url_file",),),
+    "pagerduty": (("routing_key_file", "routing_key"),),
+    "slack": (("url_file", "url"),),
     "smtp": (("smtp",),),
-    "apprise": (("url_file",),),
+    "apprise": (("url_file", "url"),),
 }
 """For each kind, groups of fields of which exactly one must be set."""
 _OPTIONAL_FIELDS: dict[DestinationKind, tuple[str, ...]] = {
@@ -39,7 +39,7 @@ _OPTIONAL_FIELDS: dict[DestinationKind, tuple[str, ...]] = {
     "smtp": (),
     "apprise": (),
 }
-_CONNECTION_FIELDS = (*_ACCESS_FIELDS, "url", "url_file", "secret_file", "routing_key_file", "smtp")
+_CONNECTION_FIELDS = (*_ACCESS_FIELDS, "url", "url_file", "secret_file", "routing_key_file", "routing_key", "smtp")
 BATCHING_KINDS: frozenset[DestinationKind] = frozenset({"slack", "smtp", "apprise"})
 """Kinds that can report several incidents in one message. The others track each incident by its own id."""
 
@@ -90,6 +90,7 @@ class SmtpConfig(Frozen):
     )
     username: str | None = None
     password_file: Path | None = None
+    password: str | None = Field(None, repr=False, description="The password, as ${NAME}, instead of password_file.")
     sender: str = Field(description="The From address of the mails.")
     recipients: tuple[str, ...] = Field(min_length=1, max_length=50)
 
@@ -104,8 +105,8 @@ class SmtpConfig(Frozen):
     def _check_settings(self) -> Self:
         if self.security == "plain" and not is_loopback(self.host):
             raise ValueError("security: plain is only for a server on loopback; use starttls or tls")
-        if (self.username is None) != (self.password_file is None):
-            raise ValueError("username and password_file belong together")
+        if (self.username is not None) != (self.password_file is not None) + (self.password is not None):
+            raise ValueError("username and password_file belong together; password can take the file's place")
         for address in (self.sender, *self.recipients):
             if not is_mail_address(address):
                 raise ValueError(f"{address!r} is not a mail address; write it like ops@example.org")
@@ -158,6 +159,7 @@ class Destination(Access):
     )
     secret_file: Path | None = Field(None, description="The file with the secret used to sign webhook requests.")
     routing_key_file: Path | None = Field(None, description="The file with PagerDuty's integration key.")
+    routing_key: str | None = Field(None, repr=False, description="The key, as ${NAME}, instead of routing_key_file.")
     smtp: SmtpConfig | None = None
     severities: tuple[NotifiedSeverity, ...] = Field(
         (),
@@ -197,8 +199,9 @@ class Destination(Access):
 
     @field_validator("url")
     @classmethod
-    def _check_url(cls, url: str) -> str:
-        return checked_url(url) if url and not url.startswith(("file://", "/", ".")) else url
+    def _check_url(cls, url: str, info: ValidationInfo) -> str:
+        is_http = url and not url.startswith(("file://", "/", ".")) and info.data.get("kind") != "apprise"
+        return checked_url(url) if is_http else url
 
     @model_validator(mode="after")
     def _check_fields_for_kind(self) -> Self:
@@ -210,7 +213,7 @@ class Destination(Access):
         unexpected = present - {name for group in needed for name in group} - set(_OPTIONAL_FIELDS[self.kind])
         if unexpected:
             raise ValueError(f"a destination of kind {self.kind} has no {', '.join(sorted(unexpected))}")
-        if self.kind != "log" and self.url:
+        if self.kind not in ("log", "apprise") and self.url:
             checked_url(self.url)
         if self.group_seconds and self.kind not in BATCHING_KINDS:
             raise ValueError(

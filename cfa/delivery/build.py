@@ -8,6 +8,7 @@ from cfa.config.destinations import BATCHING_KINDS, LOG_NAME, destinations_by_na
 from cfa.config.destinations import Destination as DestinationConfig
 from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
 from cfa.delivery.destinations.by_apprise import AppriseDestination
+from cfa.delivery.destinations.http import SecretText
 from cfa.delivery.destinations.log import LogDestination
 from cfa.delivery.destinations.mail import SmtpDestination
 from cfa.delivery.destinations.pagerduty import PagerDutyDestination
@@ -61,15 +62,14 @@ def _build_destination(name: str, settings: DestinationConfig, config: CfaConfig
         case "alertmanager":
             return AlertmanagerDestination(name, settings.url_file or settings.url, context, settings)
         case "pagerduty":
-            return PagerDutyDestination(
-                name, _required(settings.routing_key_file), context, settings.url, settings, dedup_prefix=prefix
-            )
+            key = settings.routing_key_file or SecretText(_required(settings.routing_key))
+            return PagerDutyDestination(name, key, context, settings.url, settings, dedup_prefix=prefix)
         case "slack":
-            return SlackDestination(name, _required(settings.url_file), context, settings)
+            return SlackDestination(name, settings.url_file or SecretText(settings.url), context, settings)
         case "smtp":
             return SmtpDestination(name, _required(settings.smtp), context)
         case "apprise":
-            return AppriseDestination(name, _required(settings.url_file), context, dedup_prefix=prefix)
+            return AppriseDestination(name, settings.url_file or SecretText(settings.url), context, dedup_prefix=prefix)
 
 
 def _required(value: T | None) -> T:

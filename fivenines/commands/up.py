@@ -52,4 +52,5 @@ def _describe_destination(destination: Destination, config: Config) -> str:
         return ", ".join(destination.smtp.recipients)
     if destination.kind == "log":
         return destination.url or str(config.cfa.data_dir / "pages.log")
-    return destination.name or without_secrets(destination.url) or destination.kind
+    url = "" if destination.kind in ("slack", "apprise") else without_secrets(destination.url)
+    return destination.name or url or destination.kind

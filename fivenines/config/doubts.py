@@ -10,14 +10,18 @@ from fivenines_core.io.yaml_tree import KeyPath, Node
 
 MAX_BARE_TIMEOUT_SECONDS = 120
 _TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")
-_FREE_TEXT_KEYS = {"headers", "form", "options", "env", "labels", "lacks", "talk"}
+_FREE_TEXT_KEYS = {"headers", "form", "options", "env", "labels", "lacks", "talk", "apprise"}
 
 
-def joined_urls(tree: Node) -> Iterator[str]:
-    """Yield an error for each value that holds several URLs, as lines without dashes do."""
+def mistakes(tree: Node) -> Iterator[str]:
+    """Yield an error for several URLs in one value, as in lines without dashes, and for a secret in the file."""
     for path, leaf in tree.leaves():
         if _TWO_URLS.match(leaf.text()) and not _is_free_text(path):
             yield leaf.message(path, "several URLs in one value; write a list, with a dash before each URL")
+        if _is_written_secret(path, leaf):
+            yield leaf.message(
+                path, "this address is a secret: write it to a file of its own and name that, or write ${NAME}"
+            )
 
 
 def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
@@ -28,8 +32,13 @@ def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
     yield from _unreachable_latency_limits(tree, cfa)
 
 
+def _is_written_secret(path: KeyPath, leaf: Node) -> bool:
+    is_destination = "notify" in path and not {"slack", "apprise"}.isdisjoint(path[path.index("notify") :])
+    return is_destination and "://" in leaf.text() and leaf.filled is None
+
+
 def _is_free_text(path: KeyPath) -> bool:
-    return is_literal(path) or not _FREE_TEXT_KEYS.isdisjoint(path[2:])
+    return is_literal(path) or not _FREE_TEXT_KEYS.isdisjoint(path[1 + (path[0] == "services") :])
 
 
 def _doubt(key: str | int, leaf: Node) -> str | None:

@@ -4,6 +4,7 @@
 each destination gets both, because a ticket may be the only sign that monitoring has stopped.
 """
 
+import re
 from typing import Annotated, Any
 from urllib.parse import urlsplit
 
@@ -12,6 +13,8 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, m
 from cfa.config.destinations import Destination, SmtpConfig, is_loopback
 
 SMTPS_PORT = 465
+_SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
+"""A URL or one of PagerDuty's keys, where the name of its file may stand as well."""
 _TEXT_OR_SETTINGS = str | Destination | SmtpConfig | dict[str, JsonValue]
 
 
@@ -23,11 +26,9 @@ def _destination_validator(kind: str, main_key: str) -> BeforeValidator:
     """Return a validator for destinations of this kind, in which a bare string is the value of ``main_key``."""
 
     def destination(value: Any) -> Any:
-        if isinstance(value, str) and main_key.endswith("_file") and "://" in value:
-            raise ValueError(
-                f"this address is a secret: write it to a file of its own, and name that: {{{main_key}: FILE}}"
-            )
-        settings = value if isinstance(value, dict) else {main_key: value}
+        is_secret = main_key.endswith("_file") and isinstance(value, str) and _SECRET_ITSELF.fullmatch(value)
+        key = main_key.removesuffix("_file") if is_secret else main_key
+        settings = value if isinstance(value, dict) else {key: value}
         return {"kind": kind, "severities": ["page", "ticket"]} | settings
 
     return BeforeValidator(destination, json_schema_input_type=_TEXT_OR_SETTINGS)
@@ -45,7 +46,8 @@ def _expand_mail(values: dict[str, Any]) -> dict[str, Any]:
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
     sender = f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
     smtp = {"host": host, "port": server.port, "security": security, "sender": values.get("from", sender)}
-    smtp_overrides = {key: values[key] for key in ("security", "username", "password_file", "ca_file") if key in values}
+    smtp_keys = ("security", "username", "password", "password_file", "ca_file")
+    smtp_overrides = {key: values[key] for key in smtp_keys if key in values}
     others = {key: value for key, value in values.items() if key not in (*smtp_overrides, "to", "server", "from")}
     return {"smtp": smtp | smtp_overrides | {"recipients": recipients}} | others
 
@@ -61,22 +63,22 @@ class Notice(BaseModel):
     mail: Mail | None = Field(
         None,
         description="A mail address, or a mapping with the keys `to` and `server`. The mapping may also have "
-        "`from`, `username`, `password_file` and `security`.",
+        "`from`, `username`, `password` or `password_file`, and `security`.",
     )
     slack: Annotated[Destination, _destination_validator("slack", "url_file")] | None = Field(
-        None, description="The file with the Slack webhook's URL; short for {url_file: FILE}."
+        None, description="The file with the Slack webhook's URL, or the URL as ${NAME}."
     )
     webhook: Annotated[Destination, _destination_validator("webhook", "url")] | None = Field(
         None, description="The URL that notifications are posted to."
     )
     pagerduty: Annotated[Destination, _destination_validator("pagerduty", "routing_key_file")] | None = Field(
-        None, description="The file with PagerDuty's routing key; short for {routing_key_file: FILE}."
+        None, description="The file with PagerDuty's routing key, or the key as ${NAME}."
     )
     alertmanager: Annotated[Destination, _destination_validator("alertmanager", "url")] | None = Field(
         None, description="The URL of the Alertmanager."
     )
     apprise: Annotated[Destination, _destination_validator("apprise", "url_file")] | None = Field(
-        None, description="The file with the Apprise URL; short for {url_file: FILE}."
+        None, description="The file with the Apprise URL, or the URL as ${NAME}."
     )
     log: Annotated[Destination, _destination_validator("log", "url")] | None = Field(
         None, description="The path of a log file to write notifications to."

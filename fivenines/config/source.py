@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from fivenines.config.doubts import joined_urls
+from fivenines.config.doubts import mistakes
 from fivenines.config.includes import Includes
 from fivenines.config.origin import Origin, Purpose
 from fivenines.config.variable_names import with_check_names
@@ -39,7 +39,7 @@ class Source:
         self._secrets = tuple(secret for use in self._variables.filled for secret in secrets_of(use, texts[use.path]))
         register_secrets(self._secrets)
         needed = (use for use in self._variables.unset if purpose.needs is None or is_needed(use.path, purpose.needs))
-        self.problems = [*map(_unset_message, needed), *joined_urls(self.tree)]
+        self.problems = [*map(_unset_message, needed), *mistakes(self.tree)]
 
     def _state_dir(self) -> Path:
         node = self._written.get("state_dir")

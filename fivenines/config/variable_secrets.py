@@ -17,6 +17,8 @@ _PUBLIC_KEY = re.compile(
 """Settings that people need to see, or that hold no secret by their nature."""
 _FREE_KEYS = {"headers", "json", "form", "options", "env", "params", "expect", "expect_json", "expect_headers"}
 """Settings whose keys are the user's own."""
+_SECRET_URL_KEYS = {"slack", "apprise"}
+"""Destinations whose URL is secret in all its parts."""
 _URL = re.compile(r"\w+://(?:(?P<login>[^/?#]*)@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)\??(?P<query>.*)", re.DOTALL)
 
 
@@ -28,6 +30,8 @@ def secrets_of(use: Use, text: str) -> Iterator[Secret]:
     if not use.value or (not is_free and any(map(_PUBLIC_KEY.fullmatch, settings))):
         return
     is_named = any(map(SECRET_NAME.search, (use.name, *keys[-1:])))
+    if not _SECRET_URL_KEYS.isdisjoint(keys):
+        yield Secret(use.value)
     if url := _URL.fullmatch(text):
         yield from _url_secrets(url, len(use.before), len(use.before) + len(use.value), is_named=is_named)
     elif is_named or len(use.value) >= MIN_UNNAMED_CHARS:

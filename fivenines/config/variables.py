@@ -82,7 +82,7 @@ def _fill_text(
             variables.unset.append(use := Use(name, path, node))
             text += stand_in(use)
     variables.warnings += [node.message(path, warning) for warning in _warnings(written, path, environ)]
-    result = replace(node, value=text + written[position:], filled=filled)
+    result = replace(node, value=text + written[position:], filled=filled if "${" in written else None)
     return replace(result, plain=False) if filled and result.is_null else result
 
 

@@ -266,7 +266,7 @@ def test_without_apprise_the_remedy_is_told(monkeypatch: pytest.MonkeyPatch, tmp
         ({"kind": "webhook", "url": "https://user:hidden@x.test"}, "must not hold a user or a password"),
         ({"kind": "webhook", "url": "ftp://x.test"}, "is not an http"),
         ({"kind": "pagerduty", "url": "https://x.test"}, "routing_key_file"),
-        ({"kind": "slack", "url": "https://x.test", "url_file": "x"}, "has no url"),
+        ({"kind": "slack", "url": "https://x.test", "url_file": "x"}, "needs url_file or url"),
         ({"kind": "webhook", "url": "https://x.test", "group_seconds": 5}, "group_seconds is for"),
         ({"kind": "webhook", "url": "https://x.test", "fallback": "nobody"}, "no destination is called nobody"),
     ],

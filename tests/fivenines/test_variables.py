@@ -161,3 +161,18 @@ def test_commands_use_the_values_that_up_saved(env, monkeypatch, tmp_path):
     assert effective.cfa.operator_token_file == state / "secrets" / "operator_token"
     assert {stat.S_IMODE((state / name).stat().st_mode) for name in (RESOLVED, VARIABLES)} == {0o600}
     assert json.loads((state / VARIABLES).read_text())["values"] == values
+
+
+def test_destinations_take_their_secrets_from_variables(env):
+    env(SLACK="https://hooks.slack.example/T0/abc", CHAT="tgram://1:word/2", KEY="k" * 32, WORD="swordfish")
+    text = """
+    notify:
+      - slack: ${SLACK}
+      - apprise: ${CHAT}
+      - pagerduty: ${KEY}
+      - mail: {to: a@example.org, server: mail.example.org, username: me, password: "${WORD}"}
+    """
+    slack, apprise, pagerduty, mail = parse(text, "f.yaml").cfa.destinations
+    secrets = (slack.url, apprise.url, pagerduty.routing_key, mail.smtp.password)
+    assert secrets == ("https://hooks.slack.example/T0/abc", "tgram://1:word/2", "k" * 32, "swordfish")
+    assert without_secrets(" ".join(secrets)) == "*** *** *** ***"

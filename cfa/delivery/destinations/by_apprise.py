@@ -8,11 +8,10 @@ import asyncio
 import logging
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import Any
 
 from cfa.delivery.destinations.apprise_plugin import Plugin, Step
-from cfa.delivery.destinations.http import read_secret
+from cfa.delivery.destinations.http import SecretSource, read_secret
 from cfa.delivery.destinations.layout import Entry, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
@@ -35,14 +34,14 @@ def import_apprise() -> Any:
 
 
 class AppriseDestination:
-    """A destination for the Apprise URLs in a file, which keeps their secrets out of the configuration."""
+    """A destination for one or more Apprise URLs, which are secrets."""
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, url_file: Path, context: MessageContext, *, dedup_prefix: str = "") -> None:
+    def __init__(self, name: str, url: SecretSource, context: MessageContext, *, dedup_prefix: str = "") -> None:
         """Create the destination. Raises :class:`MissingPackage` if Apprise is not installed."""
         self.name = name
-        self._url_file = url_file
+        self._url = url
         self._context = context
         self._dedup_prefix = dedup_prefix
         self._library = import_apprise()
@@ -76,12 +75,12 @@ class AppriseDestination:
 
     def _plan(self, entries: Sequence[Entry]) -> list[list[Step]]:
         """Read the file, and return the steps for each of its services."""
-        url, library = read_secret(self._url_file), self._library
+        url, library = read_secret(self._url), self._library
         client = library.Apprise(
             asset=library.AppriseAsset(app_id="fivenines", app_desc="fivenines", image_url_mask="")
         )
         if not client.add(url):
-            raise DeliveryFailed(f"{self._url_file} does not hold a valid Apprise URL", permanent=True)
+            raise DeliveryFailed(f"{self._url} does not hold a valid Apprise URL", permanent=True)
         return [Plugin(library, plugin, url, self._dedup_prefix).steps(entries) for plugin in client]
 
     async def close(self) -> None:

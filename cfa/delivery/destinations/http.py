@@ -3,6 +3,7 @@
 import time
 from base64 import b64encode
 from contextlib import suppress
+from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from pathlib import Path
 from typing import Any
@@ -18,16 +19,30 @@ from cfa.delivery.destinations.refusal import describe, refusal
 from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.model.masking import without_secrets
 
 CONNECT_SECONDS, RESPONSE_SECONDS = 5.0, 30.0
 """Timeouts. The response gets longer, because a slow receiver may already have the message and a retry repeats it."""
 MAX_RESPONSE_BYTES = 2000
 
 
-def read_secret(path: Path) -> str:
-    """Read a secret from its file on every use, so that it can be rotated. Raises :class:`DeliveryFailed`."""
+@dataclass(frozen=True, slots=True)
+class SecretText:
+    """A secret that is in the configuration rather than in a file. It never prints its text."""
+
+    text: str = field(repr=False)
+
+    def __str__(self) -> str:
+        return "the destination's setting"
+
+
+SecretSource = Path | SecretText
+
+
+def read_secret(source: SecretSource) -> str:
+    """Return a secret. A file is read on every use, so that it can be rotated. Raises :class:`DeliveryFailed`."""
     try:
-        return secret_file.read_secret(path).strip()
+        return (source.text if isinstance(source, SecretText) else secret_file.read_secret(source)).strip()
     except (OSError, ValueError) as error:
         raise DeliveryFailed(str(error)) from None
 
@@ -44,10 +59,10 @@ def proxy_of(url: str) -> str | None:
 class JsonPoster:
     """A client that posts JSON to one destination. It has its own connection pool, so a stuck one blocks no other."""
 
-    def __init__(self, url: str | Path, access: Access, path: str = "") -> None:
+    def __init__(self, url: str | SecretSource, access: Access, path: str = "") -> None:
         """Create the client. ``path`` is appended to ``url``.
 
-        If the URL is secret, ``url`` is the file that holds it, and no error message repeats it.
+        If the URL is secret, ``url`` is its source, and no error message repeats it.
         """
         self._url, self._path = url, path
         self._access = access
@@ -105,7 +120,7 @@ class JsonPoster:
     def _describe_error(self, error: Exception) -> str:
         """Return the error's text, or only its type if the text could reveal a secret URL."""
         if isinstance(self._url, str):
-            return str(error) or type(error).__name__
+            return without_secrets(str(error)) or type(error).__name__
         host = getattr(error, "host", None)
         return f"{type(error).__name__} ({host})" if host else type(error).__name__
 

@@ -85,7 +85,7 @@ class SmtpDestination:
 
 async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
     """Send one mail, and return the SMTP code and text of each rejected recipient. Raises ``DeliveryFailed``."""
-    password = None if config.password_file is None else read_secret(config.password_file)
+    password = config.password if config.password_file is None else read_secret(config.password_file)
     try:
         client = aiosmtplib.SMTP(
             hostname=config.host,

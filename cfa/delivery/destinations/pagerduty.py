@@ -5,12 +5,11 @@ incident id is the ``dedup_key``, so an event that is sent twice, by either engi
 API limits: 1,024 characters of summary, 255 of dedup_key, and 512 kB for the event.
 """
 
-from pathlib import Path
 from typing import Any
 
 from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access
 from cfa.delivery.destinations.alert import rfc3339
-from cfa.delivery.destinations.http import JsonPoster, read_secret
+from cfa.delivery.destinations.http import JsonPoster, SecretSource, read_secret
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
@@ -18,14 +17,14 @@ from fivenines_core.model.plain_text import shorten
 
 
 class PagerDutyDestination:
-    """A destination that sends one PagerDuty event per notification. The integration key is read from a file."""
+    """A destination that sends one PagerDuty event per notification."""
 
     refresh_seconds: float | None = None
 
     def __init__(
         self,
         name: str,
-        routing_key_file: Path,
+        routing_key: SecretSource,
         context: MessageContext,
         url: str = "",
         access: Access = NO_CREDENTIALS,
@@ -33,16 +32,14 @@ class PagerDutyDestination:
         dedup_prefix: str = "",
     ) -> None:
         self.name = name
-        self._key_file = routing_key_file
+        self._key = routing_key
         self._context = context
         self._dedup_prefix = dedup_prefix
         self._poster = JsonPoster(url or PAGERDUTY_URL, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Send one event. Raises ``DeliveryFailed``."""
-        await self._poster.post(
-            build_event(notification, self._context, read_secret(self._key_file), self._dedup_prefix)
-        )
+        await self._poster.post(build_event(notification, self._context, read_secret(self._key), self._dedup_prefix))
 
     async def close(self) -> None:
         """Close the HTTP connections."""

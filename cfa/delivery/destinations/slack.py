@@ -1,10 +1,9 @@
 """Send notifications to a Slack incoming webhook, whose secret URL is read from a file (shell)."""
 
 from collections.abc import Sequence
-from pathlib import Path
 
 from cfa.config.destinations import NO_CREDENTIALS, Access
-from cfa.delivery.destinations.http import JsonPoster
+from cfa.delivery.destinations.http import JsonPoster, SecretSource
 from cfa.delivery.destinations.layout import Entry, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import MAX_DIGEST_ENTRIES, build_digest, build_message
@@ -18,10 +17,10 @@ class SlackDestination:
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, url_file: Path, context: MessageContext, access: Access = NO_CREDENTIALS) -> None:
+    def __init__(self, name: str, url: SecretSource, context: MessageContext, access: Access = NO_CREDENTIALS) -> None:
         self.name = name
         self._context = context
-        self._poster = JsonPoster(url_file, access)
+        self._poster = JsonPoster(url, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Post one message. Raises ``DeliveryFailed``."""
