@@ -147,6 +147,7 @@ class Process:
             metrics=self._metrics,
             selfcheck=selfcheck,
             flush_now=reporter.flush_now,
+            inventory=config.inventory,
         )
         return HostComponents(
             config=config,

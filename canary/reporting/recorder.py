@@ -7,6 +7,7 @@ A *cell* is one recurring probe: endpoint, operation and connection type. A requ
 handled it. A planned probe without a usable result is counted as *unobserved*: neither good nor bad.
 """
 
+from bisect import bisect_left
 from collections.abc import Callable
 from time import monotonic
 
@@ -21,6 +22,8 @@ from canary.reporting.metrics import Metrics
 from canary.reporting.probe_stats import ProbeStats
 from canary.schedule.plan import Cell, Host
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import Series
@@ -81,7 +84,12 @@ class Recorder:
         metrics: Metrics,
         selfcheck: SelfCheckRunner,
         flush_now: Callable[[], None],
+        inventory: Inventory | None = None,
     ) -> None:
+        services = inventory.services.values() if inventory else ()
+        self._latency_bounds = {
+            service.name: latency_bounds(service.slow_ms) for service in services if service.slow_ms
+        }
         self._host = host
         self._clock = clock
         self._paths = paths
@@ -109,7 +117,8 @@ class Recorder:
         if verdict.outcome is Outcome.SUCCESS:
             bucket = bucket_of(total_ms)
             stats.success(bucket, total_ms / 1000)
-            counter.success(result.at, bucket)
+            bounds = self._latency_bounds.get(result.table)
+            counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
             if trace.warning is not None:
                 counter.warning(self._observation(msgspec.structs.replace(result, verdict=trace.warning), path))
             if self._counts.is_full:

@@ -118,11 +118,12 @@ class HistoryApi:
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         for name in names:
+            slow_ms = slow.limit_ms if (slow := self._engine.config.objectives.slow.get(name)) else None
             if is_fine:
                 counts = self._engine.evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts)
-                graph = history.build_fine_graph(starts, counts, points["latency", name])
+                graph = history.build_fine_graph(starts, counts, points["latency", name], slow_ms)
             else:
-                graph = history.build_graph(starts, points["tables", name], points["latency", name])
+                graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
             cached.graphs[name] = graph | {
                 "interval_seconds": self._engine.config.services.get(name),
                 "incidents": history.incident_spans(incidents[name], name, starts),

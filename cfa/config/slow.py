@@ -4,9 +4,8 @@ It is evaluated separately from availability.
 """
 
 from bisect import bisect
-from typing import Annotated
 
-from pydantic import AfterValidator, Field
+from pydantic import Field
 
 from cfa.config.destinations import Frozen
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
@@ -17,16 +16,17 @@ def check_latency_limit(limit_ms: float) -> float:
     if limit_ms not in LATENCY_BOUNDS_MS:
         index = min(max(bisect(LATENCY_BOUNDS_MS, limit_ms), 1), len(LATENCY_BOUNDS_MS) - 1)
         below, above = LATENCY_BOUNDS_MS[index - 1 : index + 1]
-        raise ValueError(f"answers are not counted by {limit_ms:g} ms; take {below:g} ms or {above:g} ms")
+        raise ValueError(f"only checks can be measured against {limit_ms:g} ms; write {below:g} ms or {above:g} ms")
     return limit_ms
 
 
 class SlowObjective(Frozen):
     """A latency objective: the fraction of successful responses that must arrive within the limit."""
 
-    limit_ms: Annotated[float, AfterValidator(check_latency_limit)] = Field(
-        description="The latency limit in milliseconds. It must be 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000 "
-        "or 5000."
+    limit_ms: float = Field(
+        ge=1,
+        description="The latency limit in milliseconds. Checks can have any. For request counters and DynamoDB it must "
+        "be 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000 or 5000.",
     )
     objective: float = Field(
         0.99, gt=0, lt=1, description="The fraction of successful responses that must arrive within the limit."

@@ -150,7 +150,7 @@ def assemble_report(
         latency=tuple(latency_lines(aggregator.latency, terms.slow)),
         left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
-        summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets)),
+        summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets, terms.slow)),
         totals=total_lines(bins, terms.objective_of, terms.services),
         off_spans=_find_off_spans(aggregator, terms.inventory),
         titles={name: service.title for name, service in terms.inventory.services.items() if service.title},

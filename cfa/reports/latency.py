@@ -12,7 +12,7 @@ from cfa.reports.aggregate import Ints
 from cfa.reports.model import LatencyLine
 from cfa.reports.sla import request_availability, verdict
 from fivenines_core.model.subject import service_of
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.totals import TotalKey
 
 
@@ -25,7 +25,7 @@ def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowOb
                 source = key.vantage.value, key.level.value
                 by_source[source] = by_source.get(source, np.int64(0)) + buckets
         for (vantage, level), buckets in sorted(by_source.items()) or [(("canary", "attempt"), np.zeros(1, np.int64))]:
-            fast = int(buckets[: LATENCY_BOUNDS_MS.index(slow_objective.limit_ms) + 1].sum())
+            fast = int(buckets[: buckets_within(slow_objective.limit_ms)].sum())
             measured = request_availability(fast, int(buckets.sum()) - fast)
             yield LatencyLine(
                 vantage=vantage,

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 import numpy as np
 
 from cfa.api.services.budget import full_budget_remaining
+from cfa.config.slow import SlowObjective
 from cfa.reports.aggregate import IntervalAggregator, Ints, ScopeKey
 from cfa.reports.counting import bad_outcomes, is_counted
 from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
@@ -21,6 +22,7 @@ from cfa.reports.trend_model import DEFAULT_WEEKS
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.totals import Totals
@@ -135,7 +137,11 @@ def total_lines(bins: ReportBins, objective_of: ObjectiveOf, services: Iterable[
 
 
 def build_summaries(
-    aggregator: IntervalAggregator, bins: ReportBins, objective_of: ObjectiveOf, budgets: Mapping[str, float]
+    aggregator: IntervalAggregator,
+    bins: ReportBins,
+    objective_of: ObjectiveOf,
+    budgets: Mapping[str, float],
+    slow: Mapping[str, SlowObjective],
 ) -> Iterator[ScopeSummary]:
     """Yield the summary of the region and of each service that has a page, each from its preferred source.
 
@@ -150,6 +156,7 @@ def build_summaries(
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = {start: (interval.good, interval.bad) for start, interval in aggregator.scopes[key].items()}
         budget = budgets.get(scope) if (key[0], kind, key[3]) == ("canary", "service", "attempt") else None
+        bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
         yield ScopeSummary(
             vantage=key[0],
             level=key[3],
@@ -160,11 +167,11 @@ def build_summaries(
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
             runs=merge_runs(counts, aggregator.starts, aggregator.excluded_starts_of(key)),
             slowest_hour=bins.hours.edges[slowest] if hours.any() else None,
-            slowest_p99_ms=_p99_ms(hours[slowest]),
-            p99_ms=_p99_ms(hours.sum(axis=0)),
+            slowest_p99_ms=_p99_ms(hours[slowest], bounds),
+            p99_ms=_p99_ms(hours.sum(axis=0), bounds),
         )
 
 
-def _p99_ms(buckets: Ints) -> float | None:
+def _p99_ms(buckets: Ints, bounds: tuple[float, ...]) -> float | None:
     index = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
-    return (*LATENCY_BOUNDS_MS, None)[index] if buckets.any() else None
+    return (*bounds, None)[index] if buckets.any() else None

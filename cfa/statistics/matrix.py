@@ -145,7 +145,7 @@ class StatusMatrix:
         self.last_at, self._second, self._slots = state["last_at"], state["second"], unpack(state["slots"])
 
 
-def quantile(buckets: NDArray[Any], q: float) -> float | None:
+def quantile(buckets: NDArray[Any], q: float, bounds: tuple[float, ...] = LATENCY_BOUNDS_MS) -> float | None:
     """Return a quantile of a latency histogram in ms, interpolated linearly within its bucket.
 
     An empty histogram gives None, and a quantile beyond the last bound gives that bound.
@@ -155,8 +155,8 @@ def quantile(buckets: NDArray[Any], q: float) -> float | None:
         return None
     cumulative = np.cumsum(buckets)
     k = int(np.searchsorted(cumulative, q * total))
-    if k >= len(LATENCY_BOUNDS_MS):
-        return float(LATENCY_BOUNDS_MS[-1])
-    low = LATENCY_BOUNDS_MS[k - 1] if k else 0.0
+    if k >= len(bounds):
+        return float(bounds[-1])
+    low = bounds[k - 1] if k else 0.0
     before = int(cumulative[k - 1]) if k else 0
-    return round(low + (LATENCY_BOUNDS_MS[k] - low) * (q * total - before) / int(buckets[k]), 3)
+    return round(low + (bounds[k] - low) * (q * total - before) / int(buckets[k]), 3)

@@ -14,6 +14,7 @@ from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
 
 from canary.kinds.registry import CanarySection
 from cfa.config import CfaConfig
+from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from dashboards.config import ConsoleConfig, GrafanaConfig
@@ -27,6 +28,7 @@ from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list
 from fivenines_core.io.yaml_values import shape_of, with_units
+from fivenines_core.model.subject import owner_of
 
 DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 
@@ -133,7 +135,7 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     if source.problems:
         raise ConfigError(format_error_list(source.problems))
     config = _validate(source).with_inventory()
-    if errors := list(_alert_errors(config)):
+    if errors := [*_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     config._origin = source.origin(doubts(source.tree, config.cfa))
     return config
@@ -161,7 +163,25 @@ def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
             location = ("defaults",) if service is None else ("services", service)
         else:
             location = ("cfa", "alerts", "default") if service is None else ("cfa", "alerts", "services", service)
-        yield {"type": "value_error", "loc": (*location, key), "msg": message, "ctx": {"error": message}, "input": key}
+        yield _error((*location, key), message)
+
+
+def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
+    """Yield the latency limits that must be standard bounds, because more than checks is measured against them."""
+    probed = {name for name, service in config.cfa.inventory.services.items() if service.checks}
+    probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
+    for table, objective in config.cfa.objectives.slow.items():
+        try:
+            if table not in probed:
+                check_latency_limit(objective.limit_ms)
+        except ValueError as error:
+            is_shorthand = (service := config.services.get(owner_of(table))) and service.slow
+            location = ("services", owner_of(table), "slow") if is_shorthand else ("cfa", "objectives", "slow", table)
+            yield _error(location, f"{error}, which are bounds of the histogram for request counters and DynamoDB")
+
+
+def _error(location: tuple[str, ...], message: str) -> dict[str, Any]:
+    return {"type": "value_error", "loc": location, "msg": message, "ctx": {"error": message}, "input": location[-1]}
 
 
 def json_schema() -> dict[str, Any]:

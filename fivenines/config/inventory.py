@@ -76,6 +76,7 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
         remind_seconds=_default_remind_seconds(cfa) if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
         probes_per_second=rate,
+        slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,
         title=own.title or "",
         runbook=own.runbook or default.runbook or "",
         owner=own.owner or default.owner or "",

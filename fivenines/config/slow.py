@@ -5,7 +5,6 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
-from cfa.config.slow import check_latency_limit
 from fivenines.config.durations import parse_duration
 from fivenines.config.ratios import parse_objective
 
@@ -14,7 +13,9 @@ def _parse_limit_ms(value: Any) -> float:
     """Parse a latency limit to milliseconds; raise ``ValueError`` if it is invalid."""
     if re.fullmatch(r"[\d.]+", text := str(value).strip()):
         raise ValueError(f"{text} has no unit; write it like 500 ms or 0.5 s")
-    return check_latency_limit(round(parse_duration(text) * 1000, 6))
+    if (limit := round(parse_duration(text) * 1000, 6)) < 1:
+        raise ValueError("write at least 1 ms")
+    return limit
 
 
 class _Slow(BaseModel):
@@ -23,7 +24,7 @@ class _Slow(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str)] = Field(
-        description="The latency limit. It must be 1, 2, 5, 10, 20, 50, 100, 200 or 500 ms, or 1, 2 or 5 s."
+        description="The latency limit, such as 800 ms."
     )
     objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)] = Field(
         0.99, description="The fraction of successful responses that must arrive within the limit."

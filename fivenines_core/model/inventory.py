@@ -37,7 +37,8 @@ class MonitoredService:
     is the number of locations that must see a failure, or None for most of them. ``remind_seconds`` is 0 if pages are
     never repeated. ``needs`` names the services that it depends on directly. ``probes_per_second`` is the rate of its
     planned probes from all locations together. ``title`` is the name that people read, ``runbook`` a URL, and ``owner``
-    a team or person; each may be empty. ``job`` is the schedule of its heartbeat, if it has one.
+    a team or person; each may be empty. ``job`` is the schedule of its heartbeat, if it has one. ``slow_ms`` is its
+    latency limit.
     """
 
     name: str
@@ -52,6 +53,7 @@ class MonitoredService:
     runbook: str = ""
     owner: str = ""
     job: JobSchedule | None = None
+    slow_ms: float | None = None
 
     @property
     def budget_failures(self) -> float:

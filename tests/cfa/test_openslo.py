@@ -137,7 +137,7 @@ def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: flo
     [
         (of_metric("latency"), 15, "0.5 has no unit; name a metric that ends in _seconds or _ms"),
         (of_metric("latency_ms or latency_seconds"), 15, "0.5 has no unit"),
-        (of_metric(TIMES).replace("0.5", "0.3"), 15, "not counted by 300 ms; take 200 ms or 500 ms"),
+        (of_metric(TIMES).replace("0.5", "0.3"), 15, "measured against 300 ms; write 200 ms or 500 ms"),
         (of_metric(TIMES).replace("0.5", "fast"), 15, "write one number"),
         (of_metric(TIMES).replace("lte", "gte"), 15, "write op: lte and a value"),
         (of_metric(TIMES).replace("op: lte, ", ""), 15, "write op: lte and a value"),

@@ -2,7 +2,6 @@
 
 import pytest
 
-from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
 from fivenines.config import ConfigError, parse
 
@@ -21,6 +20,7 @@ def slow_of(words: str, service: str = "checks: https://shop.example/") -> dict[
         ("500ms", 500, 0.99),
         ("0.5 s", 500, 0.99),
         ("1s", 1000, 0.99),
+        ("1.5 s", 1500, 0.99),
         ("0.02 s", 20, 0.99),
         ("{limit: 2 s}", 2000, 0.99),
         ("{limit: 200 ms, objective: 99.9 %}", 200, 0.999),
@@ -41,16 +41,12 @@ def test_a_dynamodb_service_has_its_limit_where_it_has_its_objective() -> None:
         ("500", "services.shop.slow: 500 has no unit; write it like 500 ms or 0.5 s"),
         ("'0.5'", "services.shop.slow: 0.5 has no unit"),
         ("soon", "services.shop.slow: 'soon' is not a duration; write it like 500ms"),
-        ("1.5 s", "services.shop.slow: answers are not counted by 1500 ms; take 1000 ms or 2000 ms"),
-        ("0 ms", "services.shop.slow: answers are not counted by 0 ms; take 1 ms or 2 ms"),
-        ("1 m", "services.shop.slow: answers are not counted by 60000 ms; take 2000 ms or 5000 ms"),
-        ("{limit: 210 ms}", "services.shop.slow.limit: answers are not counted by 210 ms; take 200 ms or 500 ms"),
+        ("0 ms", "services.shop.slow: write at least 1 ms"),
         ("{limit: 1 s, objective: 100 %}", "services.shop.slow.objective: 100 % is no objective"),
         ("{limit: 1 s, objectiv: 99 %}", "services.shop.slow.objectiv: no such key; did you mean 'objective'?"),
     ],
 )
-def test_a_limit_that_cannot_be_counted_is_refused_with_a_remedy(words: str, told: str) -> None:
-    """Answers are counted in buckets: one between two of them would be a guess."""
+def test_a_malformed_limit_is_refused_with_a_remedy(words: str, told: str) -> None:
     with pytest.raises(ConfigError) as refused:
         slow_of(words)
     assert str(refused.value).startswith(f"my.yaml:4: {told}")
@@ -65,5 +61,22 @@ def test_what_is_set_by_hand_wins() -> None:
         "shop": SlowObjective(limit_ms=200, objective=0.99),
         "orders": SlowObjective(limit_ms=10, objective=0.999),
     }
-    with pytest.raises(ValueError, match="take 200 ms or 500 ms"):
-        CfaConfig.model_validate({"objectives": {"slow": {"shop": {"limit_ms": 300}}}})
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        "dynamodb: https://db.example",
+        "url: https://a.example\n    counters: {scrape: 'a:1', total: t, bad: 'code=\"500\"', duration: d_seconds}",
+    ],
+)
+def test_other_sources_than_checks_need_a_standard_bound(service: str) -> None:
+    with pytest.raises(ConfigError, match=r"services.shop.slow: only checks .* write 200 ms or 500 ms"):
+        slow_of("300 ms", service)
+
+
+def test_a_limit_above_the_timeout_is_warned_of() -> None:
+    config = parse("services:\n  shop:\n    url: https://a.example/\n    slow: 5s\n", "my.yaml")
+    (warning,) = config.origin.warnings
+    assert warning.startswith("my.yaml:4: services.shop.slow: shop can never be slow")
+    assert "set within above 5 s" in warning

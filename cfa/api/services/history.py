@@ -10,6 +10,7 @@ from cfa.incidents.incident import Incident
 from cfa.statistics.matrix import BUCKETS, quantile
 from cfa.statistics.windows import Counts
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.service_points import Point
 
 RANGES = {"1h": (300, 12), "1d": (900, 96), "30d": (21_600, 120), "90d": (86_400, 90)}
@@ -47,7 +48,9 @@ def ledger_starts(starts: range) -> range:
     return range(first, last + INTERVAL_SECONDS, INTERVAL_SECONDS)
 
 
-def build_graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Point]) -> dict[str, Any]:
+def build_graph(
+    starts: range, outcomes: Sequence[Point], latencies: Sequence[Point], slow_ms: float | None = None
+) -> dict[str, Any]:
     """Return one service's good and bad counts and latency quantiles per step; None for steps without attempts.
 
     Only one source of counts is used: canary probes if there are any, otherwise request counters.
@@ -58,11 +61,13 @@ def build_graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Po
         "source": None if source is None else "counters" if source else "canaries",
         "good": [good if good + bad else None for good, bad in counts],
         "bad": [bad if good + bad else None for good, bad in counts],
-        **_quantiles(_sum_by_step(starts, latencies, source, BUCKETS)),
+        **_quantiles(_sum_by_step(starts, latencies, source, BUCKETS), slow_ms),
     }
 
 
-def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point]) -> dict[str, Any]:
+def build_fine_graph(
+    starts: range, counts: Counts, latencies: Sequence[Point], slow_ms: float | None = None
+) -> dict[str, Any]:
     """Return a graph whose steps are shorter than the ledger's, from the probe ``counts[step]`` of the last hour.
 
     Only the ledger has latencies, so a step with successes gets those of the five minutes that it lies in.
@@ -71,7 +76,8 @@ def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point]) 
     outcomes = [
         Point("", CANARIES, start, row[:2]) for start, row in zip(starts, counts.tolist(), strict=True) if any(row[:2])
     ]
-    graph, coarse = build_graph(starts, outcomes, ()), _quantiles(_sum_by_step(intervals, latencies, CANARIES, BUCKETS))
+    coarse = _quantiles(_sum_by_step(intervals, latencies, CANARIES, BUCKETS), slow_ms)
+    graph = build_graph(starts, outcomes, ())
     return graph | {
         name: [
             values[(start - intervals.start) // intervals.step] if good else None
@@ -89,8 +95,9 @@ def _sum_by_step(starts: range, points: Sequence[Point], source: int | None, wid
     return sums
 
 
-def _quantiles(histograms: Counts) -> dict[str, list[float | None]]:
-    return {f"p{q}_ms": [quantile(histogram, q / 100) for histogram in histograms] for q in (50, 99)}
+def _quantiles(histograms: Counts, slow_ms: float | None) -> dict[str, list[float | None]]:
+    bounds = latency_bounds(slow_ms)
+    return {f"p{q}_ms": [quantile(histogram, q / 100, bounds) for histogram in histograms] for q in (50, 99)}
 
 
 def sum_by_location(cells: Iterable[Point]) -> list[dict[str, Any]]:

@@ -18,6 +18,7 @@ from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.evidence import Events, evidence_above, evidence_worse
 from cfa.deployments.gate.history import FAILED, UNNAMED, UNTIMED, Counts, no_counts
 from cfa.deployments.gate.rollout import Rollout, other_version_counts
+from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 # Log evidence needed to hold a version, to call it worse than the baseline, and to call it a clear breach.
@@ -115,7 +116,7 @@ def _bad_and_total(counts: Counts, limit_ms: float | None) -> Events:
     """Return each slot's (bad, total) counts. Bad means failed or, if ``limit_ms`` is given, slower than that."""
     if limit_ms is None:
         return np.column_stack((counts[:, FAILED], counts.sum(axis=1)))
-    slow = counts[:, LATENCY_BOUNDS_MS.index(limit_ms) + 1 : UNTIMED]
+    slow = counts[:, buckets_within(limit_ms) : UNTIMED]
     return np.column_stack((slow.sum(axis=1), counts[:, :UNTIMED].sum(axis=1)))
 
 

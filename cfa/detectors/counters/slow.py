@@ -13,7 +13,8 @@ from cfa.detectors.counters.request_failures import ONE_CUSTOMER_ALONE, RequestF
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
+from fivenines_core.wire.latency_limit import buckets_within
+from fivenines_core.wire.series import FeedEntry
 
 
 class SlowResponseDetector(RequestFailureDetector):
@@ -39,7 +40,7 @@ class SlowResponseDetector(RequestFailureDetector):
         for reading in entry.readings:
             limit = self._limit(reading.series.table)
             if limit is not None and reading.latency and self._should_count(reading.series):
-                within = sum(reading.latency[: LATENCY_BOUNDS_MS.index(limit) + 1])
+                within = sum(reading.latency[: buckets_within(limit)])
                 self._count(reading, entry.received_at, (within, sum(reading.latency) - within, 0))
 
     def _alert_context(self, alert: CounterAlert) -> AlertContext:

@@ -1,0 +1,24 @@
+"""Count a service's responses against any latency limit, in a histogram with a fixed number of buckets (pure).
+
+For the checks of a service whose limit is not a standard bound, the limit takes the place of the next higher bound, or
+of the highest. No response is then in a bucket that lies on both sides of the limit.
+"""
+
+from bisect import bisect_left
+from functools import lru_cache
+
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+
+
+def buckets_within(limit_ms: float) -> int:
+    """Return the number of leading buckets that hold the responses within the limit."""
+    return min(bisect_left(LATENCY_BOUNDS_MS, limit_ms) + 1, len(LATENCY_BOUNDS_MS))
+
+
+@lru_cache(maxsize=256)
+def latency_bounds(limit_ms: float | None) -> tuple[float, ...]:
+    """Return the upper bounds of the buckets for a service with this limit, or with none."""
+    if limit_ms is None:
+        return LATENCY_BOUNDS_MS
+    count = buckets_within(limit_ms)
+    return (*LATENCY_BOUNDS_MS[: count - 1], limit_ms, *LATENCY_BOUNDS_MS[count:])
