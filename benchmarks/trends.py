@@ -166,6 +166,18 @@ def write_day(
     bookkeeping.record_manifest(database, path=layout.day_manifest_path(day, position.ledger, 1), manifest=manifest)
 
 
+def resident_bytes(pid: int) -> int:
+    """The memory of a process and its children together. The libraries that they share count once."""
+    try:
+        pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
+        for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
+            _, resident, shared, *_ = map(int, Path(f"/proc/{child}/statm").read_text().split())
+            pages += resident - shared
+    except OSError:
+        return 0
+    return pages * os.sysconf("SC_PAGE_SIZE")
+
+
 def command(folder: Path, label: str) -> dict[str, float]:
     """Run the command as a user does, and check that it saw the whole year."""
     arguments = ["trends", "--weeks", str(DAYS // 7), "--until", "2026-12-13", "--json"]
@@ -175,7 +187,11 @@ def command(folder: Path, label: str) -> dict[str, float]:
         child = subprocess.Popen(
             [sys.executable, "-m", "fivenines", *arguments], cwd=folder, stdout=output, env=environment
         )
-        _, status, usage = os.wait4(child.pid, 0)
+        peak = 0
+        while not (ended := os.wait4(child.pid, os.WNOHANG))[0]:
+            peak = max(peak, resident_bytes(child.pid))
+            time.sleep(0.05)
+        _, status, usage = ended
         seconds, child.returncode = time.perf_counter() - began, status
         output.seek(0)
         services = json.load(output)["services"]
@@ -186,7 +202,7 @@ def command(folder: Path, label: str) -> dict[str, float]:
     return {
         f"{label}_s": seconds,
         f"{label}_cpu_s": usage.ru_utime + usage.ru_stime,
-        f"{label}_peak_mb": usage.ru_maxrss * 1024 / 1e6,
+        f"{label}_peak_mb": max(peak, usage.ru_maxrss * 1024) / 1e6,
     }
 
 

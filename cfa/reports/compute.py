@@ -1,4 +1,4 @@
-"""Read a period's request counts, one day at a time, and compute its availability report or trends (shell).
+"""Read a period's request counts, one day at a time, and compute its availability report (shell).
 
 The counts come from the ledger, the collector's database of five-minute sums. The ledger offers several kinds of sums:
 ``cells`` groups requests by zone and endpoint, ``tables`` groups them by table, and ``latency`` holds histograms.
@@ -6,7 +6,7 @@ The counts come from the ledger, the collector's database of five-minute sums. T
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from itertools import pairwise
 from typing import Protocol
@@ -19,17 +19,13 @@ from cfa.reports.model import Report
 from cfa.reports.period import Period
 from cfa.reports.summary import ReportBins
 from cfa.reports.trend_counts import TrendCounts
-from cfa.reports.trend_model import DEFAULT_WEEKS, Trends
-from cfa.reports.trends import build_trends
+from cfa.reports.trend_model import DEFAULT_WEEKS
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.totals import Totals, merge_totals
 
 CHUNK_SECONDS = 86400
-READ_AHEAD = 2
+READ_AHEAD = 1
 """The days that are being read while one is summed."""
-
-Progress = Callable[[float], None]
-"""A callback that gets the fraction of the work that is done."""
 
 
 class ReportSource(Protocol):
@@ -115,22 +111,7 @@ async def _read_earlier_weeks(ledger: ReportSource, bins: ReportBins) -> None:
             bins.add(tables)
 
 
-async def compute_trends(
-    config: CfaConfig,
-    counts: TrendCounts,
-    ledger: ReportSource,
-    incidents: Sequence[ReportedIncident] | None,
-    progress: Progress | None = None,
-) -> Trends:
-    """Fill the empty ``counts`` from the ledger, and compute the trends. Raises what ``ledger`` raises."""
-    async for tables in read_days(ledger, "tables", counts.since, counts.until, progress):
-        counts.add(tables)
-    return build_trends(counts, incidents, config.inventory, ReportTerms.of(config).objective_of)
-
-
-async def read_days(
-    ledger: ReportSource, kind: str, start: int, end: int, progress: Progress | None = None
-) -> AsyncIterator[Totals]:
+async def read_days(ledger: ReportSource, kind: str, start: int, end: int) -> AsyncIterator[Totals]:
     """Yield the ledger's sums of ``[start, end)``, one UTC day at a time."""
     days, reads = _split_at_midnight(start, end), deque[asyncio.Task[Totals]]()
     try:
@@ -138,8 +119,6 @@ async def read_days(
             for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
                 reads.append(asyncio.create_task(ledger.totals(kind, *day)))
             yield await reads.popleft()
-            if progress is not None:
-                progress((number + 1) / len(days))
     finally:
         for read in reads:
             read.cancel()

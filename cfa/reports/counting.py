@@ -25,8 +25,9 @@ def bad_outcomes(vantage: str) -> frozenset[Outcome]:
 def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
     """Return the good and the bad requests of each row."""
     bad = np.zeros(len(totals.key), dtype=np.int64)
-    by_key = [bad_outcomes(key.vantage) for key in totals.keys]
+    is_server = np.array([key.vantage is Vantage.SERVER for key in totals.keys], dtype=np.bool_)
     for outcome in BAD:
-        if (counts := totals.counts[OUTCOMES.index(outcome)]).any():
-            bad += counts * np.array([outcome in outcomes for outcomes in by_key])[totals.key]
+        counts = totals.counts[OUTCOMES.index(outcome)]
+        is_unseen = is_server.any() and outcome not in bad_outcomes(Vantage.SERVER)
+        bad += counts * ~is_server[totals.key] if is_unseen else counts
     return totals.counts[OUTCOMES.index(Outcome.SUCCESS)], bad

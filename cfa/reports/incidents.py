@@ -78,9 +78,17 @@ class ReportedIncident:
 
     @classmethod
     def of(
-        cls, incident: Incident, inventory: Inventory | None = None, catalogue: ServiceCatalogue | None = None
+        cls,
+        incident: Incident,
+        inventory: Inventory | None = None,
+        catalogue: ServiceCatalogue | None = None,
+        *,
+        titled: bool = True,
     ) -> Self:
-        """Summarise an incident with all its episodes. Pass the inventory's ``catalogue`` when there are many."""
+        """Summarise an incident with all its episodes.
+
+        When there are many, pass the inventory's ``catalogue``. Wording the title takes half the time.
+        """
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
         page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
         spans = tuple((episode.first_failure_at, episode.closed_at) for episode in episodes)
@@ -111,7 +119,7 @@ class ReportedIncident:
             category=incident.category,
             folded_into=incident.folded_into,
             notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
-            title=title_of(incident, inventory),
+            title=title_of(incident, inventory) if titled else "",
             blip=is_blip(incident),
             outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),
         )

@@ -1,4 +1,4 @@
-"""Run a job from :mod:`cfa.reports.jobs` in a child process (shell).
+"""Run a job, usually one of :mod:`cfa.reports.jobs`, in a child process (shell).
 
 A report takes seconds of CPU and loads large libraries. Inside the alarm engine it would hold the GIL and delay alarm
 evaluation, and its memory would not be released.
@@ -9,7 +9,6 @@ import contextlib
 import pickle
 import sys
 from asyncio.subprocess import PIPE
-from typing import Literal
 
 JOB_TIMEOUT_SECONDS = 1800.0
 
@@ -18,9 +17,9 @@ class ReportFailed(OSError):
     """A report could not be generated or delivered. The message gives the cause."""
 
 
-async def run_in_child(job: Literal["as_json", "publish", "copy"], *arguments: object) -> bytes:
+async def run_in_child(job: str, *arguments: object, program: str = "cfa.reports.jobs") -> bytes:
     """Run a job and return its standard output, or raise :class:`ReportFailed`. Cancelling kills the process."""
-    command = (sys.executable, "-P", "-m", "cfa.reports.jobs", job)
+    command = (sys.executable, "-P", "-m", program, job)
     child = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE, stderr=PIPE)
     try:
         output, errors = await asyncio.wait_for(child.communicate(pickle.dumps(arguments)), JOB_TIMEOUT_SECONDS)

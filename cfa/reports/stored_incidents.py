@@ -26,22 +26,26 @@ async def load_incidents(store: StateStore, inventory: Inventory, start: float, 
     return incidents
 
 
-def read_incidents(path: Path, inventory: Inventory, start: float, end: float) -> list[ReportedIncident]:
+def read_incidents(
+    path: Path, inventory: Inventory, start: float, end: float, *, titled: bool = True
+) -> list[ReportedIncident]:
     """Return the incidents of ``[start, end)`` from the engine's file, which may be in use. Raises ``OSError``."""
     try:
         with contextlib.closing(connect_read_only(path)) as database:
             rows = database.execute("SELECT body FROM incidents WHERE closed_at IS NULL OR closed_at >= ?", (start,))
             stored = (_DECODER.decode(body) for (body,) in rows)
-            return _summarise(stored, inventory, start, end)
+            return _summarise(stored, inventory, start, end, titled=titled)
     except (sqlite3.Error, msgspec.DecodeError) as error:
         raise OSError(f"cannot read the incidents in {path}: {error}") from error
 
 
-def _summarise(incidents: Iterable[Incident], inventory: Inventory, start: float, end: float) -> list[ReportedIncident]:
+def _summarise(
+    incidents: Iterable[Incident], inventory: Inventory, start: float, end: float, *, titled: bool = True
+) -> list[ReportedIncident]:
     """Summarise those of the span, leaving out fire drills and the monitor's own trouble."""
     catalogue = ServiceCatalogue(inventory.services)
     summaries = (
-        ReportedIncident.of(incident, inventory, catalogue)
+        ReportedIncident.of(incident, inventory, catalogue, titled=titled)
         for incident in incidents
         if incident.category not in ("monitoring", "fire_drill")
     )

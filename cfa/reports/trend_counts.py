@@ -3,6 +3,8 @@
 The input arrives in chunks. Memory grows with services × weeks, not with the number of intervals.
 """
 
+from typing import Self
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -11,6 +13,7 @@ from cfa.reports.model import source_name, source_rank
 from cfa.reports.period import Period
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.subject import is_check, service_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 DAY_SECONDS = 86_400
@@ -31,6 +34,9 @@ class TrendCounts:
         self._day_edges = range(until - int(BUDGET_SECONDS), until + 1, DAY_SECONDS)
         self._edges = np.array(sorted({*self._week_edges, *self._day_edges}))
         self.since = int(self._edges[0])
+        self._bin_of_interval = (
+            np.searchsorted(self._edges, np.arange(self.since, until, INTERVAL_SECONDS), side="right") - 1
+        )
         self._rows: dict[tuple[str | None, str], int] = {}
         self._sums = np.zeros((0, 2, len(self._edges) - 1), dtype=np.int64)
         self._bad_by_hour = np.zeros((0, HOURS_PER_WEEK), dtype=np.int64)
@@ -39,19 +45,32 @@ class TrendCounts:
     def add(self, totals: Totals) -> None:
         """Add sums by table. Sums by zone and endpoint can stand in for them, but only for the service None."""
         rows = np.array([self._row_of(key) for key in totals.keys], dtype=np.int64)[totals.key]
+        self._make_room()
+        starts, (good, bad) = totals.start, good_and_bad(totals)
+        is_wanted = (rows >= 0) & (starts >= self.since) & (starts < self.until)
+        if not is_wanted.any():
+            return
+        bins = self._bin_of_interval.take((starts - self.since) // INTERVAL_SECONDS, mode="clip")
+        np.add.at(self._sums.reshape(-1), np.maximum(rows, 0) * self._sums[0].size + bins, good * is_wanted)
+        failing = np.flatnonzero(is_wanted & (bad > 0))
+        np.add.at(self._sums[:, 1], (rows[failing], bins[failing]), bad[failing])
+        failing = failing[starts[failing] >= self.weeks[0].start]
+        self._add_failures(rows[failing], starts[failing], bad[failing])
+
+    def merge(self, other: Self) -> None:
+        """Add the counts of another part of the same weeks."""
+        rows = [self._rows.setdefault(subject, len(self._rows)) for subject in other._rows]
+        self._make_room()
+        self._sums[rows] += other._sums
+        self._bad_by_hour[rows] += other._bad_by_hour
+        self._has_failed[rows] |= other._has_failed
+
+    def _make_room(self) -> None:
         if (missing := len(self._rows) - len(self._sums)) > 0:
             self._sums, self._bad_by_hour, self._has_failed = (
                 np.concatenate([array, np.zeros((missing, *array.shape[1:]), array.dtype)])
                 for array in (self._sums, self._bad_by_hour, self._has_failed)
             )
-        is_wanted = (rows >= 0) & (totals.start >= self.since) & (totals.start < self.until)
-        rows, starts, good, bad = (column[is_wanted] for column in (rows, totals.start, *good_and_bad(totals)))
-        bins = np.searchsorted(self._edges, starts, side="right") - 1
-        np.add.at(self._sums.reshape(-1), rows * 2 * self._sums.shape[2] + bins, good)
-        failing = np.flatnonzero(bad)
-        np.add.at(self._sums[:, 1], (rows[failing], bins[failing]), bad[failing])
-        failing = failing[starts[failing] >= self.weeks[0].start]
-        self._add_failures(rows[failing], starts[failing], bad[failing])
 
     def _row_of(self, key: TotalKey) -> int:
         if not is_counted(key) or (key.table is None and is_check(key.operation)):

@@ -139,7 +139,7 @@ def page_after(trend: ServiceTrend) -> str:
         return ""
     short = f"an outage of under {duration(SHORT_OUTAGE_SECONDS)}"
     if not advice.useless_pages:
-        return f"None: no page in the last 30 days was only for {short}."
+        return "None in the last 30 days."
     verb, them = ("was", "it") if advice.useless_pages == 1 else ("were", "them")
     finding = f"{advice.useless_pages:,} of {counted(advice.pages, 'page')} in the last 30 days {verb} for {short}."
     if advice.suggested_seconds is None:

@@ -50,16 +50,22 @@ T = TypeVar("T")
 
 
 class History:
-    """Thread-safe reader of a history. It keeps the manifests in memory; :meth:`refresh` loads new ones."""
+    """Thread-safe reader of a history. It keeps the manifests in memory; :meth:`refresh` loads new ones.
 
-    def __init__(self, store: HistoryStore, index: HistoryIndex | None = None) -> None:
+    A reader that makes one pass over a ``span`` of time loads only the manifests of its days, and caches no footers.
+    """
+
+    def __init__(
+        self, store: HistoryStore, index: HistoryIndex | None = None, *, span: tuple[int, int] | None = None
+    ) -> None:
         self.store = store
         self._index = index
         self.catalog = ManifestCatalog()
         self._loaded_paths: set[str] = set()
         self._lock = threading.Lock()
         self._file_cache: dict[str, pa.Table] = {}
-        self._footers = FooterCache()
+        self._footers = FooterCache() if span is None else FooterCache(0)
+        self._span = span
         self._is_loaded = False
         self._last_failure: tuple[float, str] | None = None
         self._readers = ThreadPoolExecutor(READERS, thread_name_prefix="history")
@@ -157,19 +163,27 @@ class History:
         Raises :class:`collector.history.store.HistoryUnavailable`, or :class:`collector.history.manifest.ManifestError`.
         """
         with self._lock:
-            paths = set(self.store.list("manifests"))
+            paths = set(self._list_manifests())
             removed = {path for path in paths if path.endswith(".removed.json")}
             gone = {path.removesuffix(".removed.json") + ".json" for path in removed} | (self._loaded_paths - paths)
             if gone & self._loaded_paths:
                 self.catalog, self._loaded_paths = ManifestCatalog(), set()
             new = sorted(path for path in paths - removed - gone - self._loaded_paths if path.endswith(".json"))
-            bodies = dict(zip(new, self._readers.map(self.store.read, new), strict=True))
+            read_all = map if self.store.is_local else self._readers.map  # threads only slow small local reads down
+            bodies = dict(zip(new, read_all(self.store.read, new), strict=True))
             for path, body in bodies.items():
                 self.catalog.add(path, manifest.decode(body))
             self._loaded_paths |= set(new)
             if new or gone:
                 self._use_index(lambda index: index.update_manifests(bodies, gone))
             self._is_loaded = True
+
+    def _list_manifests(self) -> list[str]:
+        paths = self.store.list("manifests")
+        if self._span is None:
+            return paths
+        first, last = map(layout.format_date, self._span)
+        return [path for path in paths if first <= path.partition("date=")[2][: len(first)] <= last]
 
     def add(self, written: Manifest) -> None:
         """Add a manifest that this process has just written."""
@@ -256,7 +270,8 @@ class History:
     def _sum_rollups(self, kind: str, reads: Sequence[PlannedRead], where: Mapping[str, str]) -> Totals:
         jobs = [(file.path, read) for read in reads for file in read.manifest.files_of_kind(kind)]
         readers = self._quick_readers if where else self._readers
-        tables = list(readers.map(lambda job: self._read(job[0], _COLUMNS[kind], where, job[1]), jobs))
+        read_all = readers.map if len(jobs) > 1 else map
+        tables = list(read_all(lambda job: self._read(job[0], _COLUMNS[kind], where, job[1]), jobs))
         non_empty = [table for table in tables if table.num_rows]
         if not non_empty:
             return Totals.empty(kind)

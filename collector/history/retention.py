@@ -41,13 +41,15 @@ REMOVED_AT_ONCE = 24
 T = TypeVar("T")
 
 
-def open_history(config: CollectorConfig, index: HistoryIndex | None = None) -> History | None:
+def open_history(
+    config: CollectorConfig, index: HistoryIndex | None = None, *, span: tuple[int, int] | None = None
+) -> History | None:
     """Open the configured history, or return None if it is disabled. Raises ValueError for an invalid address."""
     if not config.history.enabled:
         return None
     url = config.history.url or str(config.data_dir / "history")
     store = open_store(url, endpoint_url=config.history.endpoint_url, region=config.history.region)
-    return History(store, index)
+    return History(store, index, span=span)
 
 
 class HistoryMaintainer:

@@ -22,13 +22,13 @@ class HistoryStore:
     def __init__(self, filesystem: Any, root: str, *, is_local: bool, address: str) -> None:
         self._fs = filesystem
         self._root = root.rstrip("/")
-        self._is_local = is_local
+        self.is_local = is_local
         self.address = address
 
     def write(self, path: str, data: bytes) -> None:
         """Write a file, durable and visible under ``path`` on return; raises :class:`HistoryUnavailable`."""
         try:
-            if self._is_local:
+            if self.is_local:
                 _write_file(Path(self._root) / path, data)
             else:
                 with self._fs.open_output_stream(self._full_path(path)) as stream:
@@ -48,7 +48,7 @@ class HistoryStore:
 
     def open(self, path: str) -> Any:
         """Open a pyarrow file for random access; raises :class:`FileNotFoundError`."""
-        if self._is_local:
+        if self.is_local:
             return pa.memory_map(self._full_path(path))
         return self._fs.open_input_file(self._full_path(path))
 

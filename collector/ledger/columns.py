@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from fivenines_core.wire.counts import WIDTH, CountVector
+from fivenines_core.wire.counts import OUTCOMES, WIDTH, CountVector
 
 RowKey = tuple[int, int]
 """The key of a row, ``(series id, flags)``. The flags are a bit mask of :data:`RECUSED` and :data:`EXCLUDED`.
@@ -30,6 +30,7 @@ Table: TypeAlias = "np.ndarray[tuple[int, int], np.dtype[np.int64]]"
 """An array of shape ``(COLUMNS, number of ledger rows)``: series id, flags, then the counts."""
 
 COLUMNS = WIDTH + 2
+_OUTCOME_COLUMNS = 2 + len(OUTCOMES)
 LARGE_ROWS = 50_000
 """From this many rows on, a table is compressed lightly, so that the writer is not blocked for seconds."""
 
@@ -60,6 +61,36 @@ def unpack_table(body: bytes) -> Table:
     if len(flat) % COLUMNS:
         raise ValueError(f"a sealed interval holds {len(flat)} integers, not a multiple of {COLUMNS}")
     return flat.astype(np.int64, copy=False).reshape(COLUMNS, -1)
+
+
+class OutcomeUnpacker:
+    """Unpacks consecutive intervals without their latency buckets, which take most of the time to decompress.
+
+    At a fixed probe rate, intervals without failures have the same outcomes. Decompression stops as soon as it has
+    produced exactly the outcomes of an interval whose checksum was verified. Any other is unpacked and verified in full.
+    """
+
+    def __init__(self) -> None:
+        self._usual = self._latest = b""
+
+    def unpack(self, body: bytes) -> Table:
+        """Return the series ids, flags and outcome counts; raises ValueError if ``body`` is damaged."""
+        stream = zlib.decompressobj()
+        try:
+            data = stream.decompress(body, len(self._usual))
+            is_usual = bool(data) and data == self._usual and not stream.eof
+            data += b"" if is_usual else stream.decompress(stream.unconsumed_tail) + stream.flush()
+        except zlib.error as error:
+            raise ValueError(f"a sealed interval is damaged: {error}") from error
+        if not is_usual:
+            if not stream.eof or len(data) % (8 * COLUMNS):
+                raise ValueError("a sealed interval is damaged: it is incomplete")
+            data = data[: len(data) // COLUMNS * _OUTCOME_COLUMNS]
+            # With enough rows the ids end above any flag, so equal bytes also mean an equal number of rows.
+            if data == self._latest and len(data) > 8 * _OUTCOME_COLUMNS * FLAGS * FLAGS:
+                self._usual = data
+            self._latest = data
+        return np.frombuffer(data, dtype="<i8").reshape(_OUTCOME_COLUMNS, -1)
 
 
 def sum_tables(tables: Iterable[Table]) -> Table:

@@ -56,19 +56,18 @@ class TotalGrouping:
         """
         first = 2 + (len(OUTCOMES) if self._kind == "latency" else 0)
         tables = [table for _, _, table in intervals]
-        series, flags = np.concatenate([table[:2] for table in tables], axis=1)
-        sums = np.empty((3 + len(KINDS[self._kind]), len(series)), dtype=np.int64)
-        sums[:2] = np.repeat(
-            np.array([interval[:2] for interval in intervals]).T, [table.shape[1] for table in tables], axis=1
-        )
-        sums[2] = self.codes()[series] * FLAGS + flags
+        sizes = [table.shape[1] for table in tables]
+        sums = np.empty((3 + len(KINDS[self._kind]), sum(sizes)), dtype=np.int64)
+        np.concatenate([table[:2] for table in tables], axis=1, out=sums[:2])
         np.concatenate([table[first : first + len(sums) - 3] for table in tables], axis=1, out=sums[3:])
+        np.add((self.codes() * FLAGS).take(sums[0]), sums[1], out=sums[2])
+        sums[0] = np.repeat([start for start, _, _ in intervals], sizes)
+        sums[1] = np.repeat([version for _, version, _ in intervals], sizes)
         row_keys = sums[0] * (len(self._group_numbers) * FLAGS) + sums[2]
-        sorted_keys = np.sort(row_keys, kind="stable")
-        firsts = np.flatnonzero(np.diff(sorted_keys, prepend=-1))
-        if len(firsts) == len(row_keys):  # each group has one series
+        if (row_keys[1:] > row_keys[:-1]).all():  # each group has one series
             return sums
         order = np.argsort(row_keys, kind="stable")
+        firsts = np.flatnonzero(np.diff(row_keys[order], prepend=-1))
         return np.concatenate([sums[:3, order[firsts]], sum_groups(sums[3:], order, firsts)])
 
     def build_totals(self, summed: Sequence[Table], where: Mapping[str, str]) -> Totals:

@@ -49,7 +49,7 @@ CACHED_SUMS_MAX = 600
 """The number of sealed intervals whose sums are cached: two days for one kind of totals, or one day for two kinds."""
 SMALL_SUMMARY_BYTES = 8 * 1024
 """A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
-BATCH_ROWS = 32_768
+BATCH_ROWS = 65_536
 FEED_BYTES_MAX = 4 * 1024 * 1024
 SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
@@ -332,7 +332,7 @@ class LedgerReader:
         # Every series of these versions is stored by now.
         self._series.update(read_series(database, after=len(self._series)))
         grouping.update(self._series)
-        for batch in _read_small_summaries(database, versions):
+        for batch in _read_small_summaries(database, kind, versions):
             batches.append(grouping.sum_intervals(batch))
             remaining.difference_update(start for start, _, _ in batch)
         series_ids = grouping.find_series_ids(where) if where and remaining else None
@@ -407,16 +407,17 @@ def _list_local_starts(database: sqlite3.Connection, first: int, end: float) -> 
 
 
 def _read_small_summaries(
-    database: sqlite3.Connection, versions: Mapping[int, int]
+    database: sqlite3.Connection, kind: str, versions: Mapping[int, int]
 ) -> Iterator[list[tuple[int, int, Table]]]:
     """Yield the start, version and table of those sealed versions whose summary is small, in batches."""
     query = (
         "SELECT start, version, summary FROM sealed WHERE start BETWEEN ? AND ? AND length(summary) <= ? ORDER BY start"
     )
+    unpack = columns.unpack_table if kind == "latency" else columns.OutcomeUnpacker().unpack
     batch, rows = [], 0
     for start, version, summary in database.execute(query, (min(versions), max(versions), SMALL_SUMMARY_BYTES)):
         if versions.get(start) == version:
-            table = columns.unpack_table(summary)
+            table = unpack(summary)
             batch.append((start, version, table))
             rows += table.shape[1]
         if rows >= BATCH_ROWS:

@@ -74,7 +74,7 @@ class Dataset:
         return outage_frame(_run(self._records.read_incidents(span.start, span.end)), span)
 
     async def _fill(self, frames: CountFrames) -> None:
-        async with self._records.open_ledger() as ledger:
+        async with self._records.open_ledger((frames.starts.start, frames.starts.stop)) as ledger:
             async for totals in read_days(ledger, frames.kind, frames.starts.start, frames.starts.stop):
                 frames.add(totals)
         if frames.is_report_totals and (counters := await self._records.read_counters(frames.starts)):

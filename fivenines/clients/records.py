@@ -79,17 +79,18 @@ class Records:
         )
 
     @contextlib.asynccontextmanager
-    async def open_ledger(self) -> AsyncIterator[ReportSource]:
-        """Yield the source of counts."""
+    async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[ReportSource]:
+        """Yield the source of counts. If only a ``span`` of time will be read, it opens faster."""
         try:
             if self.counts is None:
                 async with open_collectors(self.config) as collectors:
                     yield collectors
             elif isinstance(self.counts, CollectorConfig):
-                with contextlib.closing(LedgerReader(self.counts.data_dir, open_history(self.counts))) as reader:
+                own_history = open_history(self.counts, span=span)
+                with contextlib.closing(LedgerReader(self.counts.data_dir, own_history)) as reader:
                     yield reader
             else:
-                with contextlib.closing(History(self.counts)) as history:
+                with contextlib.closing(History(self.counts, span=span)) as history:
                     await asyncio.to_thread(_load_manifests, history)
                     yield HistorySource(history)
         except FeedUnavailable as error:
@@ -107,14 +108,16 @@ class Records:
         except FeedUnavailable as error:
             raise OSError(f"cannot read the collector at cfa.counters_feed ({error})") from error
 
-    async def read_incidents(self, start: float, end: float) -> list[ReportedIncident]:
-        """Return the incidents of ``[start, end)``."""
+    async def read_incidents(self, start: float, end: float, *, titled: bool = True) -> list[ReportedIncident]:
+        """Return the incidents of ``[start, end)``. Without ``titled``, their titles may be left out to save time."""
         if self.incidents is None:
             raise OSError(
                 "incidents are kept by the alarm engine: give its URL, or the state folder that has its files"
             )
         if isinstance(self.incidents, Path):
-            return await asyncio.to_thread(read_incidents, self.incidents, self.config.inventory, start, end)
+            return await asyncio.to_thread(
+                read_incidents, self.incidents, self.config.inventory, start, end, titled=titled
+            )
         return await fetch_incidents(self.incidents, start, end, AlarmEngineClient.from_config(self.config).headers)
 
 
@@ -122,7 +125,11 @@ def _load_manifests(history: History) -> None:
     """Load a history's manifests. An empty local folder is taken to be the history of a collector that just started."""
     history.refresh()
     store = history.store
-    if not history.catalog.ledgers() and not (Path(store.address).is_dir() and not store.list()):
+    if (
+        not history.catalog.ledgers()
+        and not store.list("manifests")
+        and not (Path(store.address).is_dir() and not store.list())
+    ):
         raise FileNotFoundError(
             f"no hour of a ledger in {store.address}: give what collector.history.url names (by default the folder history"
             " in collector.data_dir). An hour is there about 15 minutes after its end"

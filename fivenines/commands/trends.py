@@ -3,8 +3,10 @@
 import asyncio
 import dataclasses
 import difflib
+import os
 import time
-from typing import TYPE_CHECKING, Annotated
+from collections.abc import Callable
+from typing import Annotated
 
 import msgspec
 import typer
@@ -17,9 +19,6 @@ from fivenines.commands.progress import progress_bar
 from fivenines.commands.views import escape_for_terminal
 from fivenines.config import Config
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-
-if TYPE_CHECKING:
-    from cfa.reports.compute import Progress
 
 MAX_WEEKS = 520
 MAX_NAMES = 8
@@ -54,6 +53,8 @@ def trends(
 
     Example: fivenines trends --until 2026-11 --json
     """
+    # pyarrow's own allocator would hold on to freed memory in every thread. It reads this when it is loaded.
+    os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
     from fivenines.commands.trend_views import render_trends  # noqa: PLC0415 -- loads the report's modules
 
     settings = load_effective_config(config)
@@ -81,22 +82,25 @@ def _end_of(until: str | None, settings: Config) -> int:
     return now if until is None else min(now, Period.parse(until, settings.cfa.report_zone).end)
 
 
-async def _compute(settings: Config, until: int, weeks: int, progress: "Progress") -> Trends:
-    from cfa.reports.compute import compute_trends  # noqa: PLC0415
+async def _compute(settings: Config, until: int, weeks: int, progress: Callable[[float], None]) -> Trends:
+    from cfa.reports.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
     from cfa.reports.trend_counts import TrendCounts  # noqa: PLC0415
-    from fivenines.clients.records import Records  # noqa: PLC0415 -- pyarrow is slow to load
+    from cfa.reports.trends import build_trends  # noqa: PLC0415
+    from fivenines.clients.records import Records  # noqa: PLC0415
+    from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415
 
     records, counts = Records.of(settings), TrendCounts(until, weeks, settings.cfa.report_zone)
-    incidents, problem = None, None
+    reading = asyncio.create_task(records.read_incidents(counts.since, until, titled=False))
     try:
-        incidents = await records.read_incidents(counts.since, until)
+        await fill_counts(records, counts, progress)
+    finally:
+        await asyncio.gather(reading, return_exceptions=True)
+    try:
+        incidents = reading.result()
     except OSError as error:
-        problem = error
-    async with records.open_ledger() as ledger:
-        result = await compute_trends(settings.cfa, counts, ledger, incidents, progress)
-    if problem is not None:
-        typer.echo(f"fivenines trends: without blips and pages: {problem}", err=True)
-    return result
+        incidents = None
+        typer.echo(f"fivenines trends: without blips and pages: {error}", err=True)
+    return build_trends(counts, incidents, settings.cfa.inventory, ReportTerms.of(settings.cfa).objective_of)
 
 
 def _select(result: Trends, name: str, settings: Config) -> Trends:

@@ -147,6 +147,8 @@ def merge_totals(inputs: Sequence[Totals]) -> Totals:
     key, start, version, counts = joined
     order = sort_order(key, start)
     group_starts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
+    if len(group_starts) == len(order):  # nothing to add up
+        return Totals(inputs[0].kind, keys, key[order], start[order], version[order], counts.take(order, axis=1))
     sums = sum_groups(counts, order, group_starts)
     lowest, highest = (ufunc.reduceat(version[order], group_starts) for ufunc in (np.minimum, np.maximum))
     versions = np.where(lowest == 0, 0, highest)
@@ -181,6 +183,8 @@ def _concatenate(inputs: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[
         none = Totals.empty("tables")
         return (), (none.key, none.start, none.version, none.counts)
     renumbered = [np.array([number[key] for key in piece.keys], dtype=np.int64)[piece.key] for piece in pieces]
+    if len(pieces) == 1:
+        return tuple(keys), (renumbered[0], pieces[0].start, pieces[0].version, pieces[0].counts)
     return tuple(keys), (
         np.concatenate(renumbered),
         np.concatenate([piece.start for piece in pieces]),

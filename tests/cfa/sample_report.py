@@ -114,7 +114,7 @@ INCIDENTS = (
     outage(at(-5, 9), 280, 280, "", service="shop"),
     outage(at(1, 14, 40), 720, 240, "The database's disk was full.", asked="POST /orders", service="shop", zone="az1"),
     outage(at(3, 8, 40), 40, 24, "Release 2.14.0, rolled back.", 503, service="shop"),
-    outage(at(4, 18), 510, 510, "Renewal is automatic now.", 502, service="payments"),
+    outage(at(4, 18), 510, 510, "The provider's gateway was down.", 502, service="payments"),
 )
 
 

@@ -58,7 +58,7 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
         "Useless pages": "1 of 4 pages in the last 30 days was for an outage of under 2 min. Setting page_after to 45s"
         " would have spared it; real outages would page 43 s later than now.",
     }
-    assert [one.notes for one, _ in payments.outages] == [("Renewal is automatic now. (on-call)",)]
+    assert [one.notes for one, _ in payments.outages] == [("The provider's gateway was down. (on-call)",)]
     assert "POST /orders\n" in render_mail_body(report, "")[0]
     for text in (render(report), *render_mail_body(report, "")):
         assert all(said in text for said in ("Tue 14:40", "33.3 % of requests failed, in zone az1", "rolled back"))

@@ -304,6 +304,22 @@ def test_the_command_and_the_report_have_the_same_trends(site: Path, live) -> No
     assert {one["service"] for one in printed["services"]} == {"db", "shop", "store"}
 
 
+def test_a_second_process_changes_no_figure(site: Path, live) -> None:
+    """The two processes' parts meet in the middle of the week."""
+    until = f"{WEEK.local(WEEK.start + 97 * DAY):%Y-%m-%d}"
+    printed = json.loads(trends(site / "fivenines.yaml", "--weeks", "30", "--until", until, "--json").stdout)
+    weeks = {one["service"]: week for one in printed["services"] for week in one["weeks"] if week["week"] == WEEK.name}
+    assert weeks == {one.service: msgspec.to_builtins(one.weeks[-1]) for one in live[0].trends.services}
+
+
+def test_the_examples_of_the_guide_run(site: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    guide, names = (Path(__file__).parents[2] / "docs" / "guide" / "trends.md").read_text(encoding="utf-8"), {}
+    monkeypatch.chdir(site)
+    exec(guide.split("```python\n")[1].split("```")[0], names)
+    assert list(names["totals"]["service"]) == sorted(SERVICES)
+    assert all(f"`{column}`" in guide for column in (*names["intervals"], *names["data"].incidents()))
+
+
 def test_the_command_fits_a_terminal_and_says_what_it_lacks(site: Path) -> None:
     overview, detail = (trends(site / "fivenines.yaml", *name, "--until", WEEK.name).stdout for name in ((), ("Shop",)))
     assert max(map(cell_len, (overview + detail).splitlines())) <= 80
