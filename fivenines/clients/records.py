@@ -66,6 +66,8 @@ class Records:
     def of(cls, config: Config) -> Self:
         """Use the files of the components that keep them on this machine, and the APIs of the others."""
         collector, cfa = config.collector, config.cfa
+        if "collector" not in cfa.model_fields_set:
+            cfa = cfa.model_copy(update={"collector": f"http://{collector.host}:{collector.port}"})
         if "data_dir" not in collector.model_fields_set and (config.state_dir / "collector").exists():
             collector = collector.model_copy(update={"data_dir": config.state_dir / "collector"})
         has_own_folder = "data_dir" in cfa.model_fields_set or not (config.state_dir / "cfa").exists()

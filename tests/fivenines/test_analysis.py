@@ -341,8 +341,9 @@ def test_the_command_does_without_incidents_but_not_without_counts(site: Path, t
         False,
     )
     settings["collector"]["data_dir"] = str(tmp_path)
+    url = settings["cfa"].pop("collector")
     config.write_text(json.dumps(settings))
-    assert "cannot read the collector" in trends(config).stderr
+    assert f"cannot read the collector at {url}" in trends(config).stderr
     (tmp_path / "ledger.db").write_text("not a database" * 100)
     result = trends(config)
     assert (result.exit_code, "ledger verify" in result.stderr) == (2, True)
