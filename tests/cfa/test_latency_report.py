@@ -95,5 +95,5 @@ async def test_the_page_names_share_and_promise(world: World) -> None:
     """And says nothing of speed where no limit was set."""
     await world.hear([answers(985, 15)])
     page = render(await report_of(world, objectives=SLOW))
-    assert "<td>98.50 %</td><td>99 % within 500 ms</td>" in page
-    assert "How fast" not in render(await report_of(world))
+    assert ">98.50 %</td><td>99 % within 500 ms</td>" in page
+    assert "<h3>Latency</h3>" not in render(await report_of(world))
