@@ -144,22 +144,6 @@ class RecoveryEvidence:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Episode:
-    """An earlier open period of an incident that was reopened because its scope failed again soon after closing.
-
-    ``outages`` holds the start and end of each service's own failures, if the incident is about checks.
-    """
-
-    opened_at: float
-    first_failure_at: float
-    paged_at: float | None
-    closed_at: float
-    closed_reason: str
-    ended_at: float | None = None
-    outages: dict[str, tuple[Span, ...]] = field(default_factory=dict)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class TimelineEntry:
     """One change to an incident; ``by`` and ``note`` are set if a person made it.
 
@@ -207,6 +191,23 @@ class AffectedService:
     healthy_addresses: tuple[str, ...] = ()
     healthy_locations: tuple[str, ...] = ()
     earlier: tuple[Span, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Episode:
+    """An earlier open period of an incident that was reopened because its scope failed again soon after closing.
+
+    ``affected`` holds the services' parts at its end, and ``budget_burned`` what it cost.
+    """
+
+    opened_at: float
+    first_failure_at: float
+    paged_at: float | None
+    closed_at: float
+    closed_reason: str
+    ended_at: float | None = None
+    affected: tuple[AffectedService, ...] = ()
+    budget_burned: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -286,18 +287,16 @@ class Incident:
         return None if self.ended_at is None else self.ended_at - self.first_failure_at
 
     def outages(self, service: str | None = None) -> list[tuple[float, float | None]]:
-        """Return the start and end of each episode, oldest first. The end is None while it lasts.
+        """Return the start and end of each outage, oldest first. The end is None while it lasts.
 
         For one ``service`` of several that failed together, these are that service's own times.
         """
-        spans: list[tuple[float, float | None]] = []
-        for episode in self.earlier:
-            whole = [(episode.first_failure_at, episode.ended_at or episode.closed_at)]
-            spans += episode.outages.get(service, ()) if service and episode.outages else whole
-        own = next((part for part in self.affected if part.service == service), None)
-        if own is None or own.since is None or len(self.affected) == 1:
-            return [*spans, (self.first_failure_at, self.ended_at)]
-        return [*spans, *own.earlier, (own.since, own.until or self.ended_at)]
+        return [span for episode in self.episodes for span in outages_in(episode, service)]
+
+    @property
+    def episodes(self) -> tuple["Episode | Incident", ...]:
+        """The earlier episodes, and then the incident itself as the latest."""
+        return (*self.earlier, self)
 
     @property
     def public_updates(self) -> list[TimelineEntry]:
@@ -359,6 +358,17 @@ class IncidentEvent:
     at: float
     reason: str
     notify: Notify | None = None
+
+
+def outages_in(episode: Episode | Incident, service: str | None = None) -> list[tuple[float, float | None]]:
+    """Return the outages of an earlier episode, or of an incident's latest. A ``service`` may have none, or several."""
+    ended_at = episode.ended_at or episode.closed_at
+    own = next((part for part in episode.affected if part.service == service), None)
+    if service and own is None and episode.affected and isinstance(episode, Episode):
+        return []  # it joined later
+    if own is None or own.since is None or len(episode.affected) == 1:
+        return [(episode.first_failure_at, ended_at)]
+    return [*own.earlier, (own.since, own.until or ended_at)]
 
 
 def once_in_years(log_years: float) -> float:

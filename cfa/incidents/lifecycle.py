@@ -283,10 +283,8 @@ def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incide
         closed_at=old.closed_at or at,
         closed_reason=old.closed_reason or "",
         ended_at=old.ended_at,
-        outages={
-            part.service: (*part.earlier, (part.since or old.first_failure_at, part.until or at))
-            for part in old.affected
-        },
+        affected=old.affected,
+        budget_burned=old.evidence.budget_burned,
     )
     return replace(
         old,

@@ -8,7 +8,7 @@ from typing import Self
 from cfa.api.services.blips import is_blip
 from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.detectors.checks.monitor import RECOVERY_REASONS
-from cfa.incidents.incident import Episode, Incident
+from cfa.incidents.incident import Episode, Incident, outages_in
 from cfa.messages.titles import title_of
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
@@ -22,8 +22,8 @@ class Outage:
     * ``ended_at``, ``duration_seconds``: None while it lasts.
     * ``paged_at``: None if it paged nobody; before ``began_at`` if the service joined an open page.
     * ``recovered``: it ended because the service worked again, not because someone closed the incident.
-    * ``budget_burned``, ``failure_ratio``: known only for the latest episode, the former once that has ended.
-    * ``checks``, ``locations``: the checks that failed in the latest episode, and the locations that saw it.
+    * ``budget_burned``: known once the outage has ended. ``failure_ratio``: known only for the latest episode.
+    * ``checks``, ``locations``: the checks that failed, and the locations that saw it.
     """
 
     incident: str
@@ -168,32 +168,36 @@ class ReportedIncident:
 
 
 def _outages(incident: Incident, service: str) -> Iterator[Outage]:
-    own = next((part for part in incident.affected if part.service == service), None)
-    episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
+    """Yield a service's outages. If it had several in one episode, the first has the page and the last the cost."""
     evidence = incident.evidence
-    burned = evidence.budget_burned if own is None or own.budget_burned is None else own.budget_burned
     ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
-    for number, (episode, (began, ended)) in enumerate(zip(episodes, incident.outages(service), strict=True)):
-        is_latest = episode is incident
-        paged_at, acknowledged_at = _page_times(incident, episode)
-        if is_latest and own is not None and not own.was_due:
-            paged_at = acknowledged_at = None
-        yield Outage(
-            incident=incident.id,
-            episode=number,
-            service=service,
-            began_at=began,
-            ended_at=ended,
-            duration_seconds=None if ended is None else ended - began,
-            paged_at=paged_at,
-            acknowledged_at=acknowledged_at,
-            recovered=ended is not None and episode.closed_reason in (None, *RECOVERY_REASONS),
-            budget_burned=burned if is_latest and ended is not None else None,
-            failure_ratio=ratio if is_latest else None,
-            scope=own.scope if own else incident.scope,
-            checks=own.checks if own else incident.checks,
-            locations=own.locations if own else (),
+    for number, episode in enumerate(incident.episodes):
+        own, spans = (
+            next((part for part in episode.affected if part.service == service), None),
+            outages_in(episode, service),
         )
+        burned = episode.budget_burned if isinstance(episode, Episode) else evidence.budget_burned
+        burned = burned if own is None or own.budget_burned is None else own.budget_burned
+        for began, ended in spans:
+            is_paged = began == spans[0][0] and (own is None or own.was_due)
+            paged_at, acknowledged_at = _page_times(incident, episode) if is_paged else (None, None)
+            is_last = began == spans[-1][0]
+            yield Outage(
+                incident=incident.id,
+                episode=number,
+                service=service,
+                began_at=began,
+                ended_at=ended,
+                duration_seconds=None if ended is None else ended - began,
+                paged_at=paged_at,
+                acknowledged_at=acknowledged_at,
+                recovered=ended is not None and (not is_last or episode.closed_reason in (None, *RECOVERY_REASONS)),
+                budget_burned=burned if is_last and ended is not None else None,
+                failure_ratio=ratio if episode is incident else None,
+                scope=own.scope if own else incident.scope,
+                checks=own.checks if own else incident.checks,
+                locations=own.locations if own else (),
+            )
 
 
 def _page_times(incident: Incident, episode: Episode | Incident) -> tuple[float | None, float | None]:

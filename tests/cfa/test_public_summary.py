@@ -53,6 +53,16 @@ def test_services_that_fail_together_show_their_own_times(story):
     assert story.outages() == [("db", 10, 113), ("shop", 13, 53)]
 
 
+def test_maintenance_covers_one_of_two_outages_that_a_service_has_in_one_incident():
+    story = StatusStory({"shop": {"needs": "db"}, "db": {}})
+    story.run(20, down("db", "shop"))
+    story.run(20, down("db"))
+    story.run(20, down("db", "shop"))
+    story.maintain("shop", 600)
+    story.run(20, down("db", "shop"))
+    assert story.outages() == [("db", 0, None), ("shop", 0, 20), ("shop", 40, 60)]
+
+
 def test_a_blip_is_no_disruption(story):
     story.run(1, down("shop"))
     story.run(30)

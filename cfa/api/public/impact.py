@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from math import inf
 
-from cfa.incidents.incident import Incident
+from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 
 Span = tuple[float, float]
@@ -62,7 +62,7 @@ def impact_of(
             planned.append((window, _contained_until(window, incident)))
     unplanned = outages
     for window, end in planned:
-        start, until = _widened(window, end, incident, outages, is_latest=window is planned[-1][0])
+        start, until = _widened(window, end, incident, service, is_latest=window is planned[-1][0])
         unplanned = _without(unplanned, (start, inf if until > at else until))
     is_outage = incident.severity == "page" and (part is None or part.was_due)
     is_planned = is_open and all(end < inf for _, end in unplanned)
@@ -83,17 +83,16 @@ def _contained_until(window: Window, incident: Incident) -> float:
     return min(filter(window.contains, escapes), default=window.end)
 
 
-def _widened(window: Window, end: float, incident: Incident, outages: Sequence[Span], *, is_latest: bool) -> Span:
+def _widened(window: Window, end: float, incident: Incident, service: str, *, is_latest: bool) -> Span:
     """Return the planned part of a failure, including the edges that are no disruption of their own.
 
     A failure just before the window is a blip if the incident opened only within it. And an outage outlasts the window
     only if a probe has failed after it, not because the first successful probe came later.
     """
     start = window.start
-    openings = [episode.opened_at for episode in incident.earlier] + [incident.opened_at]
-    for opened_at, (failed_at, _) in zip(openings, outages, strict=True):
-        if window.start <= opened_at < end:
-            start = min(start, failed_at)
+    for episode in incident.episodes:
+        if window.start <= episode.opened_at < end:
+            start = min([start, *(failed_at for failed_at, _ in outages_in(episode, service))])
     if incident.state == "open":
         # Triage keeps an incident muted until the first failure after the window.
         has_outlasted = not (is_latest and end == window.end and window.mute.id in incident.muted_by)

@@ -3,6 +3,7 @@
 import pytest
 
 from cfa.messages.titles import title_of
+from cfa.reports.incidents import ReportedIncident
 from tests.cfa.checks.story import Story, down
 from tests.cfa.world import START
 
@@ -169,3 +170,6 @@ def test_each_service_of_a_group_keeps_the_times_of_its_own_outages() -> None:
         for name in incident.services
     }
     assert spans == {"db": [(0, 60), (680, None)], "shop": [(0, 20), (40, 60), (680, None)], "api": [(805, None)]}
+    outages = ReportedIncident.of(incident, story.config.cfa.inventory).outages
+    assert [(outage.service, outage.episode) for outage in outages if outage.budget_burned] == [("db", 0), ("shop", 0)]
+    assert sorted(int(outage.began_at - START) for outage in outages if outage.service == "shop") == [0, 40, 680]
