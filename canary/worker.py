@@ -231,7 +231,7 @@ class Worker:
             trace=trace,
             verdict=verdict,
             level=level,
-            request_summary=check.request_summary,
+            request_summary=trace.failed_step or check.request_summary,
         )
         self._update_retries(result, address, is_counted=components.recorder.record(result))
 

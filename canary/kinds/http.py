@@ -8,18 +8,16 @@ from pydantic import Field
 
 from canary.client.probe import HostTools, Probe
 from canary.client.trace import Trace
-from canary.config import EndpointConfig
 from canary.config.checks import AddressedCheck, HeaderName
 from canary.kinds.kind import MAX_NAME_CHARS, Kind
-from canary.web.exchange import exchange
-from canary.web.logins import secret_headers
-from canary.web.request import METHODS, HttpRequest, expand_request, parse_target
+from canary.web.exchange import Requester, prepare_request
+from canary.web.request import HttpRequest
+from canary.web.shorthand import METHODS, expand_request
 from fivenines_core.model.masking import path_fingerprint, without_secrets
-from fivenines_core.wire.observation import Connection
 
 
 class HttpCheck(HttpRequest, AddressedCheck, Kind):
-    """A check that sends one HTTP request. Redirects are not followed."""
+    """A check that sends one HTTP request."""
 
     schemes, keys, example = ("http", "https"), METHODS, "https://HOST/PATH"
 
@@ -31,7 +29,7 @@ class HttpCheck(HttpRequest, AddressedCheck, Kind):
 
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
-        """Expand the method's key, ``json`` and ``expect``."""
+        """Expand the method's key, ``status``, ``json`` and ``expect``."""
         return expand_request(written)
 
     def default_name(self, service: str) -> str:
@@ -54,17 +52,19 @@ class HttpCheck(HttpRequest, AddressedCheck, Kind):
         return "pooled" if self.pooled else "fresh"
 
     def prepare(self) -> None:
-        """Read the login's files: our own missing file must not count as a failure of the service."""
-        secret_headers(self)
+        """Load the files of the login and of TLS."""
+        prepare_request(self)
 
     async def refresh(self, tools: HostTools, seconds: float) -> None:
         """Resolve a pooled check's name again, so that a service that moves is not probed at its old address."""
-        await tools.client().refresh(self._endpoint(), seconds)
+        await self._requester(tools).refresh(seconds)
 
     async def attempt(self, probe: Probe) -> Trace:
         """Send the request and evaluate the response."""
-        return await exchange(probe, self, self._endpoint(), Connection.POOLED if self.pooled else Connection.FRESH)
+        return await self._requester(probe.tools).attempt(probe)
 
-    def _endpoint(self) -> EndpointConfig:
-        url = parse_target(self.url)
-        return EndpointConfig(name=self.name, host=url.host, port=url.port, tls=url.tls, addresses=self.addresses)
+    def _requester(self, tools: HostTools) -> Requester:
+        return tools.resource(
+            id(self),  # unique, because the requester keeps this check alive
+            lambda: Requester(tools, self.name, self, home_url=self.url, addresses=self.addresses, pooled=self.pooled),
+        )

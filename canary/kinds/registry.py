@@ -11,6 +11,7 @@ from pydantic import Field
 from canary.config import CanaryConfig
 from canary.kinds.dns import DnsCheck
 from canary.kinds.http import HttpCheck
+from canary.kinds.journey import JourneyCheck
 from canary.kinds.kind import Kind
 from canary.kinds.python import PythonCheck
 from canary.kinds.tcp import TcpCheck
@@ -18,6 +19,7 @@ from canary.kinds.tls import TlsCheck
 
 AnyCheck = Annotated[
     HttpCheck
+    | JourneyCheck
     | TcpCheck
     | TlsCheck
     | DnsCheck

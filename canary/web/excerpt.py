@@ -39,6 +39,12 @@ def response_excerpt(headers: Mapping[str, str], body: bytes, secrets: Sequence[
     return response_attributes(_quote_body(headers, body, secrets), quoted)
 
 
+def quote_url(url: str, secrets: Sequence[str]) -> str:
+    """Return a URL that a service named, without its query and its secrets."""
+    start = one_line(url.partition("#")[0].partition("?")[0][:MAX_CHARS])
+    return shorten(without_secrets(start, secrets), MAX_HEADER_CHARS)
+
+
 def _quote_body(headers: Mapping[str, str], body: bytes, secrets: Sequence[str]) -> str:
     try:
         content = decompress(body, headers.get("content-encoding", ""), MAX_SCANNED_BYTES)

@@ -1,55 +1,237 @@
-"""Send one HTTP request of a check, and evaluate its response (shell)."""
+"""Send the HTTP request of a check or a step, follow its redirects, and evaluate the response (shell)."""
 
-from functools import lru_cache
+from collections import Counter
+from collections.abc import Callable, Sequence
+from functools import cache, partial
+from time import monotonic, time
 
 from canary.client.attempt import AttemptRequest
 from canary.client.classify import failed
-from canary.client.probe import Probe
+from canary.client.client_certificate import refusal_in_response
+from canary.client.dialer import prepare_connection
+from canary.client.probe import HostTools, Probe
+from canary.client.tls import HTTP_ALPN
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
-from canary.web.excerpt import response_excerpt
-from canary.web.expectations import http_problem
-from canary.web.logins import file_secrets, secret_headers
-from canary.web.request import HttpRequest, parse_target
-from canary.web.sent_secrets import http_secrets
+from canary.config.names import format_address, host_and_port, is_address
+from canary.web.excerpt import quote_url, response_excerpt
+from canary.web.expectations import Mismatch, is_enough, verify_response
+from canary.web.logins import login_secrets, secret_headers
+from canary.web.message import Message, build_message
+from canary.web.oauth2 import TokenCache
+from canary.web.redirects import REDIRECTS, is_upgrade, redirected, resolve_url
+from canary.web.request import HttpRequest
+from canary.web.sent_secrets import body_secrets, http_secrets
+from canary.web.session import Session, cookie_target
+from canary.web.templates import PLACEHOLDER, fill_url
+from canary.web.urls import UrlTarget, parse_target, split_url
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.attributes import REDIRECTED_TO, fitting
 from fivenines_core.wire.observation import Connection, Phase
 
+MAX_REPEATS = 2
+"""A chain that makes the same request more often is a loop. Once more is normal after a detour to a login server."""
 
-async def exchange(probe: Probe, request: HttpRequest, endpoint: EndpointConfig, connection: Connection) -> Trace:
-    """Send the request to ``endpoint`` by the probe's deadline. A failure is recorded in the trace, never raised."""
-    build = lambda host: http_request(request, host)  # noqa: E731
-    attempt = AttemptRequest(endpoint, connection, probe.turn, build, probe.deadline, address=probe.address)
-    trace = await probe.tools.client(request.ca_file).attempt(attempt)
-    if trace.verdict is not None:
+_HTTP_PHASE_REASONS = ("unexpected_status", "header_mismatch", "url_mismatch", "redirect_loop", "bad_redirect")
+_WITHOUT_IDENTITY = dict.fromkeys(("certificate_file", "key_file", "server_name"))
+
+
+def prepare_request(request: HttpRequest) -> None:
+    """Load the request's files. Raises ``ValueError``: our own missing file is no failure of the service."""
+    login_secrets(request)
+    may_use_tls = request.follow or request.oauth2 or not request.url.lower().startswith("http:")
+    prepare_connection(request, HTTP_ALPN if may_use_tls else None)
+    if request.follow and request.certificate_file:
+        prepare_connection(request.model_copy(update=_WITHOUT_IDENTITY), HTTP_ALPN)
+
+
+class Requester:
+    """Sends one configured request from one canary host, and holds what stays the same between attempts.
+
+    Only the origin of ``home_url`` gets the request's headers, login, client certificate and ``addresses``.
+    """
+
+    def __init__(
+        self,
+        tools: HostTools,
+        name: str,
+        request: HttpRequest,
+        *,
+        home_url: str,
+        addresses: tuple[str, ...] = (),
+        pooled: bool = False,
+    ) -> None:
+        self._tools, self._name, self._request = tools, name, request
+        self._home = parse_target(home_url)
+        self._endpoint = _endpoint(name, self._home, addresses)
+        self._connection = Connection.POOLED if pooled else Connection.FRESH
+        self._is_enough = partial(is_enough, request, {})
+        self._login: dict[str, str] | None = None
+        self._message: Message
+        self._encode: Callable[[str], bytes]
+
+    async def attempt(self, probe: Probe) -> Trace:
+        """Make a check's attempt by the probe's deadline. A failure is recorded in the trace, never raised."""
+        request = self._request
+        if request.follow or request.oauth2:
+            return await self.exchange(probe, Session(), probe.deadline)
+        if (login := secret_headers(request)) != self._login:
+            self._login, self._message = login, build_message(request, request.url, self._home, {}).with_headers(login)
+            self._encode = cache(self._message.encode)
+        message = self._message
+        attempt = AttemptRequest(
+            self._endpoint, self._connection, probe.turn, self._encode, probe.deadline, address=probe.address, settings=request, is_enough=self._is_enough
+        )
+        trace = await self._tools.http.attempt(attempt)
+        if trace.verdict is None:
+            try:
+                verify_response(request, message.url, trace, {})
+            except Mismatch as mismatch:
+                self.record(trace, mismatch, http_secrets(message, login_secrets(request)))
         return trace
-    secrets = http_secrets(request, file_secrets(request))
-    if problem := http_problem(request, trace.status or 0, trace.headers, trace.body, secrets):
-        reason, detail = problem
-        if request.excerpt:
-            trace.attributes = response_excerpt(trace.headers, trace.body, secrets) or None
-        phase = Phase.HTTP if reason in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
-        trace.verdict = failed(reason, phase, without_secrets(detail, secrets))
-    return trace
+
+    async def exchange(self, probe: Probe, session: Session, deadline: float) -> Trace:
+        """Send the request within a session, by the monotonic ``deadline``, and evaluate the final response."""
+        request, trace = self._request, Trace()
+        session.known_secrets += login_secrets(request)
+        try:
+            message = self._first_message(session)
+            token = await self._token(probe, deadline)
+            if isinstance(token, Trace):
+                return token
+            if token:
+                message = message.with_headers({"Authorization": f"Bearer {token}"})
+            trace = await self._follow(probe, message, session, deadline)
+            if token and trace.status == 401:
+                self._tokens().discard(token)
+            if trace.verdict is None:
+                verify_response(request, session.sent[-1].url, trace, session.values)
+        except Mismatch as mismatch:
+            trace.ended = trace.ended or monotonic()
+            self.record(trace, mismatch, session.secrets())
+        return trace
+
+    def record(self, trace: Trace, mismatch: Mismatch, secrets: Sequence[str]) -> None:
+        """Record in the trace that the response was wrong, with an excerpt of it."""
+        phase = Phase.HTTP if mismatch.reason in _HTTP_PHASE_REASONS else Phase.SEMANTIC
+        trace.verdict = failed(mismatch.reason, phase, mismatch.detail(secrets))
+        if mismatch.reason == "unexpected_status" and (refusal := refusal_in_response(trace.status or 0, trace.body)):
+            trace.verdict = failed("client_certificate_refused", Phase.TLS, refusal)
+        if self._request.excerpt:
+            excerpt = response_excerpt(trace.headers, trace.body, secrets)
+            trace.attributes = fitting((trace.attributes or {}) | excerpt) or None
+
+    async def refresh(self, seconds: float) -> None:
+        """Resolve the name again for pooled connections."""
+        await self._tools.http.refresh(self._endpoint, seconds, self._request)
+
+    def close(self) -> None:
+        """Do nothing: connections belong to the host's pool."""
+
+    def _first_message(self, session: Session) -> Message:
+        request = self._request
+        try:
+            url = fill_url(request.url, session.values)
+            is_kept = PLACEHOLDER.match(request.url) is not None
+            url, target = resolve_url(session.sent[-1].url, url) if is_kept else (url, split_url(url))
+            return build_message(request, url, target, session.values).with_headers(secret_headers(request))
+        except ValueError as error:
+            raise Mismatch("value_unusable", "{}", error) from error
+
+    async def _follow(self, probe: Probe, message: Message, session: Session, deadline: float) -> Trace:
+        """Return the trace of the last response, with the address and the connection times of the first."""
+        first = trace = await self._send(probe, message, session, deadline)
+        repeats = Counter[tuple[str, str, str | None]]()
+        while self._request.follow and trace.verdict is None and trace.status in REDIRECTS:
+            if not (location := next(iter(trace.header_values("location")), "")):
+                break
+            repeats[message.method, message.url, session.sent[-1].header("cookie")] += 1
+            try:
+                message = self._next_message(message, trace.status, location, session, repeats)
+            except Mismatch as mismatch:
+                self.record(trace, mismatch, session.secrets())
+                break
+            previous, trace = trace, await self._send(probe, message, session, deadline)
+            keep_earliest_expiry(trace, previous)
+        if trace is not first:
+            trace.address, trace.dns_ms, trace.tcp_ms = first.address, first.dns_ms, first.tcp_ms
+            trace.tls_ms, trace.http_ms = first.tls_ms, (first.http_ms or 0.0) + (trace.ended - first.ended) * 1000
+            trace.final_url = quote_url(message.url, session.known_secrets)
+            trace.attributes = fitting({REDIRECTED_TO: trace.final_url} | (trace.attributes or {}))
+        return trace
+
+    def _next_message(
+        self, message: Message, status: int, location: str, session: Session, repeats: Counter[tuple[str, str, str | None]]
+    ) -> Message:
+        """Return the request that a redirect asks for. Raises ``Mismatch`` if it must not be followed."""
+        if max(repeats.values()) > MAX_REPEATS:
+            raise Mismatch("redirect_loop", "the redirects go round in a circle")
+        if repeats.total() > (limit := self._request.max_redirects):
+            raise Mismatch("redirect_loop", "more redirects than follow allows ({})", limit)
+        try:
+            following = redirected(message, status, location)
+        except ValueError as error:
+            raise Mismatch("bad_redirect", "the Location cannot be followed: {}", error) from error
+        body, origin = following.body, following.target.origin
+        is_foreign = origin not in (self._home.origin, message.target.origin)
+        is_foreign &= not is_upgrade(message.target, following.target)
+        if body and is_foreign and (body_secrets(body) or without_secrets(body, session.known_secrets) != body):
+            raise Mismatch("bad_redirect", "HTTP {} would send a body with secrets to another origin", status)
+        return following
+
+    async def _send(self, probe: Probe, message: Message, session: Session, deadline: float) -> Trace:
+        """Make one request. Another origin gets only its own cookies."""
+        request, target, address = self._request, message.target, session.addresses.get(message.target.origin)
+        endpoint, connection, settings = self._endpoint, self._connection, request
+        if target.origin == self._home.origin:
+            address = address or probe.address
+        else:
+            message, settings = message.without_credentials(), request.model_copy(update=_WITHOUT_IDENTITY)
+            endpoint, connection = _endpoint(self._name, target, ()), Connection.FRESH
+            if is_upgrade(self._home, target) and (first := session.addresses.get(self._home.origin)):
+                # The same server: otherwise each address would be tested only for its redirect to https.
+                endpoint = _endpoint(self._name, target, tuple(filter(is_address, self._endpoint.addresses)))
+                address = format_address(host_and_port(first, 0)[0], target.port)
+        message = session.with_cookies(message, time())
+        session.sent.append(message)
+        enough = partial(is_enough, request, session.values)
+        attempt = AttemptRequest(
+            endpoint, connection, probe.turn, message.encode, deadline, address=address, settings=settings, is_enough=enough
+        )
+        trace = await self._tools.http.attempt(attempt)
+        if trace.address:
+            session.addresses.setdefault(target.origin, trace.address)
+        session.cookies.store(trace.header_values("set-cookie"), cookie_target(message), time())
+        return trace
+
+    async def _token(self, probe: Probe, deadline: float) -> str | Trace:
+        if self._request.oauth2 is None:
+            return ""
+        return await self._tokens().get(partial(self._send_token_request, probe.turn), deadline)
+
+    def _tokens(self) -> TokenCache:
+        oauth2 = self._request.oauth2
+        assert oauth2 is not None
+        return self._tools.resource(("oauth2", oauth2.model_dump_json()), partial(TokenCache, oauth2))
+
+    async def _send_token_request(self, turn: int, message: Message, deadline: float) -> Trace:
+        is_home = message.target.origin == self._home.origin
+        endpoint = self._endpoint if is_home else _endpoint(self._name, message.target, ())
+        settings = self._request if is_home else self._request.model_copy(update={"server_name": None})
+        attempt = AttemptRequest(endpoint, Connection.FRESH, turn, message.encode, deadline, settings=settings)
+        return await self._tools.http.attempt(attempt)
 
 
-@lru_cache(maxsize=1024)
-def _request(method: str, url: str, headers: tuple[tuple[str, str], ...], body: str | None, host: str) -> bytes:
-    header_names = {name.lower() for name, _ in headers}
-    lines = [f"{method} {parse_target(url).path} HTTP/1.1"]
-    if "host" not in header_names:
-        lines.append(f"Host: {host}")
-    if "user-agent" not in header_names:
-        lines.append("User-Agent: fivenines-canary")
-    if "accept-encoding" not in header_names:  # without it any coding would do: RFC 9110, section 12.5.3
-        lines.append("Accept-Encoding: identity")
-    lines += [f"{name}: {value}" for name, value in headers]
-    payload = (body or "").encode()
-    if payload or method in ("POST", "PUT", "PATCH"):
-        lines.append(f"Content-Length: {len(payload)}")
-    return "\r\n".join((*lines, "", "")).encode() + payload
+def keep_earliest_expiry(trace: Trace, other: Trace) -> None:
+    """Give ``trace`` the certificate's expiry and warning of an ``other`` request, if that one expires sooner."""
+    days = other.certificate_days
+    if days is not None and (trace.certificate_days is None or days < trace.certificate_days):
+        trace.certificate_days, trace.warning = days, other.warning or trace.warning
+    trace.warning = trace.warning or other.warning
 
 
-def http_request(check: HttpRequest, host: str) -> bytes:
-    """Return the HTTP/1.1 request bytes (cached). ``host`` is the Host header unless the check sets its own."""
-    return _request(check.method, check.url, (*check.headers.items(), *secret_headers(check).items()), check.body, host)
+def _endpoint(name: str, target: UrlTarget, addresses: tuple[str, ...]) -> EndpointConfig:
+    """Build an endpoint without validation, which a host name from a response need not pass."""
+    return EndpointConfig.model_construct(
+        name=name, host=target.host, port=target.port, tls=target.tls, addresses=addresses
+    )

@@ -2,67 +2,168 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 import msgspec
 
+from canary.client.response import MAX_BODY_BYTES, Response
+from canary.client.trace import Trace
 from canary.config.json_path import equal, find
+from canary.web.conditions import parse_condition
 from canary.web.content_coding import decode_body, decompress
-from canary.web.request import MAX_BODY_BYTES, HttpRequest
+from canary.web.redirects import REDIRECTS
+from canary.web.request import HttpRequest
+from canary.web.statuses import accepted_codes
+from canary.web.templates import Values, fill, fill_value
 from fivenines_core.model.masking import MASK, SECRET_NAME, without_secrets
 
 _MAX_SHOWN_CHARS = 80
 _MAX_MASKED_CHARS = 2000
+_STREAM = re.compile(r"(?i)text/event-stream|multipart/x-mixed-replace|application/(x-ndjson|ogg)|audio/|video/")
 
 
-def http_problem(
-    check: HttpRequest, status: int, headers: Mapping[str, str], body: bytes, secrets: Sequence[str] = ()
-) -> tuple[str, str] | None:
-    """Return the reason code and detail of the first unmet expectation, or None.
+class Mismatch(Exception):
+    """An unmet expectation. Each ``{}`` of ``template`` stands for one of ``parts``."""
 
-    Header names must be lower case. ``secrets`` are masked in the values that the detail quotes.
+    def __init__(self, reason: str, template: str, *parts: object) -> None:
+        super().__init__(reason)
+        self.reason, self._template, self._parts = reason, template, parts
+
+    def detail(self, secrets: Sequence[str]) -> str:
+        """Describe the mismatch without ``secrets``."""
+        shown = (part.masked(secrets) if isinstance(part, Quoted) else part for part in self._parts)
+        return without_secrets(self._template.format(*shown), secrets)
+
+
+class Quoted(NamedTuple):
+    """A value in the detail of a mismatch. It is masked before it is cut, since half a secret is not recognized."""
+
+    value: object
+
+    def masked(self, secrets: Sequence[str]) -> str:
+        """Return the start of the value, without secrets."""
+        text = without_secrets(repr(self.value)[:_MAX_MASKED_CHARS], secrets, anywhere=True)
+        return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
+
+
+def verify_response(request: HttpRequest, url: str, response: Response | Trace, values: Values) -> None:
+    """Raise :class:`Mismatch` for the first unmet expectation.
+
+    ``url`` is the one that responded, and ``values`` fill a step's placeholders.
     """
-    if status not in check.expect_status:
-        return "unexpected_status", f"status {status}, expected {', '.join(map(str, check.expect_status))}"
-    for name, pattern in check.expect_headers.items():
-        value = headers.get(name.lower())
-        if value is None or not re.search(pattern, value):
-            shown = MASK if value and SECRET_NAME.search(name) else _short(value, secrets)
-            return "header_mismatch", f"{name}: {shown}, expected /{pattern}/"
-    needs_body = bool(check.expect_body or check.expect_body_pattern or check.expect_json)
-    if len(body) > check.max_body_bytes and (needs_body or check.max_body_bytes < MAX_BODY_BYTES):
-        return "body_too_large", f"more than {check.max_body_bytes} bytes"
-    if not needs_body:
-        return None
+    status, body = response.status or 0, response.body
+    if status not in accepted_codes(request.expect_status):
+        expected = ", ".join(map(str, request.expect_status))
+        raise Mismatch("unexpected_status", "status {}, expected {}", status, expected)
+    if request.expect_url is not None and not _search(request.expect_url, url, values):
+        raise Mismatch("url_mismatch", "the final URL does not match /{}/", request.expect_url)
+    if request.expect_headers or request.lacks_headers:
+        _verify_headers(request, response, values)
+    if request.max_body_bytes < min(len(body), MAX_BODY_BYTES):
+        raise Mismatch("body_too_large", "more than {} bytes", request.max_body_bytes)
+    if request.needs_body and not (len(body) > MAX_BODY_BYTES and _start_suffices(request, response, values)):
+        text = body_text(response.headers, body, request.max_body_bytes)
+        _verify_text(request, text, values)
+        if request.expect_json or request.require:
+            _verify_json(request, json_document(text), values)
+
+
+def is_enough(request: HttpRequest, values: Values, response: Response) -> bool:
+    """Return True if the rest of a body that has no declared length, and may never end, need not be awaited.
+
+    Without an expectation of the body this holds only for streams: a page that stalls half way is not healthy.
+    """
+    if request.follow and response.status in REDIRECTS and "location" in response.headers:
+        return True
+    if response.status not in accepted_codes(request.expect_status):
+        return bool(response.body)
+    if request.needs_body or request.needs_whole_body:
+        return _start_suffices(request, response, values)
+    return _STREAM.match(response.headers.get("content-type", "")) is not None
+
+
+def _start_suffices(request: HttpRequest, response: Response | Trace, values: Values) -> bool:
+    """Return True if the expectations of the body are met, whatever follows."""
+    if request.needs_whole_body or request.max_body_bytes < MAX_BODY_BYTES:
+        return False
     try:
-        content = decompress(body, headers.get("content-encoding", ""), check.max_body_bytes)
+        _verify_text(request, body_text(response.headers, response.body[:MAX_BODY_BYTES], MAX_BODY_BYTES), values)
+    except Mismatch:
+        return False
+    return True
+
+
+def body_text(headers: Mapping[str, str], body: bytes, max_bytes: int) -> str:
+    """Return the decoded body. Raises :class:`Mismatch` if it is too large or cannot be decoded."""
+    if len(body) > max_bytes:
+        raise Mismatch("body_too_large", "more than {} bytes", max_bytes)
+    try:
+        content = decompress(body, headers.get("content-encoding", ""), max_bytes)
     except ValueError as error:
-        return "body_mismatch", str(error)
-    if len(content) > check.max_body_bytes:
-        return "body_too_large", f"more than {check.max_body_bytes} bytes once unpacked"
-    return _body_problem(check, decode_body(content, headers.get("content-type", "")), len(content), secrets)
+        raise Mismatch("body_mismatch", "{}", error) from error
+    if len(content) > max_bytes:
+        raise Mismatch("body_too_large", "more than {} bytes once unpacked", max_bytes)
+    return decode_body(content, headers.get("content-type", ""))
 
 
-def _body_problem(check: HttpRequest, text: str, size: int, secrets: Sequence[str]) -> tuple[str, str] | None:
-    for part in check.expect_body:
-        if part not in text:
-            return "body_mismatch", f"no {_short(part, secrets)} in {size} bytes"
-    if check.expect_body_pattern and not re.search(check.expect_body_pattern, text):
-        return "body_mismatch", f"nothing like /{check.expect_body_pattern}/ in {size} bytes"
-    return _json_problem(check, text, secrets) if check.expect_json else None
-
-
-def _json_problem(check: HttpRequest, text: str, secrets: Sequence[str]) -> tuple[str, str] | None:
+def json_document(text: str) -> object:
+    """Parse a body. Raises :class:`Mismatch` if it is not JSON."""
     try:
-        document = msgspec.json.decode(text)
+        return msgspec.json.decode(text)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-        return "json_mismatch", f"not JSON: {error}"
-    for path, wanted in check.expect_json.items():
+        raise Mismatch("json_mismatch", "not JSON: {}", error) from error
+
+
+def _search(pattern: str, text: str, values: Values) -> re.Match[str] | None:
+    return re.search(fill(pattern, values, re.escape), text)
+
+
+def _verify_headers(request: HttpRequest, response: Response | Trace, values: Values) -> None:
+    def matches(name: str, pattern: str) -> bool:
+        """Search the joined value of a repeated header, and each of its lines."""
+        value, lines = response.headers.get(name), (response.repeated_headers or {}).get(name, ())
+        return value is not None and any(_search(pattern, text, values) for text in (value, *lines))
+
+    def shown(name: str) -> object:
+        value = response.headers.get(name.lower())
+        return MASK if value and SECRET_NAME.search(name) else Quoted(value)
+
+    for name, pattern in request.expect_headers.items():
+        if not matches(name.lower(), pattern):
+            raise Mismatch("header_mismatch", "{}: {}, expected /{}/", name, shown(name), pattern)
+    for name, pattern in request.lacks_headers.items():
+        if matches(name.lower(), pattern):
+            rule = f"not match /{pattern}/" if pattern else "be absent"
+            raise Mismatch("header_mismatch", "{}: {}, which must {}", name, shown(name), rule)
+
+
+def _verify_text(request: HttpRequest, text: str, values: Values) -> None:
+    for part in request.expect_body:
+        if fill(part, values) not in text:
+            raise Mismatch("body_mismatch", "no {} in {} bytes", Quoted(part), len(text.encode(errors="replace")))
+    for pattern in request.expect_body_pattern or ():
+        if not _search(pattern, text, values):
+            raise Mismatch("body_mismatch", "nothing like /{}/ in {} bytes", pattern, len(text.encode(errors="replace")))
+    whole = request.expect_whole_body
+    if whole is not None and text.strip() != fill(whole, values).strip():
+        raise Mismatch("body_mismatch", "the body is not exactly {}", Quoted(whole))
+    for part in request.lacks:
+        if fill(part, values) in text:
+            raise Mismatch("body_mismatch", "found {}, which must be absent", Quoted(part))
+    for pattern in request.lacks_pattern:
+        if _search(pattern, text, values):
+            raise Mismatch("body_mismatch", "found a match of /{}/, which must be absent", pattern)
+
+
+def _verify_json(request: HttpRequest, document: object, values: Values) -> None:
+    for path, wanted in request.expect_json.items():
         actual = find(document, path)
-        if not equal(actual, wanted):
-            return "json_mismatch", f"{path} is {_short(actual, secrets)}, expected {_short(wanted, secrets)}"
-    return None
-
-
-def _short(value: object, secrets: Sequence[str]) -> str:
-    text = without_secrets(repr(value)[:_MAX_MASKED_CHARS], secrets, anywhere=True)
-    return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
+        if not equal(actual, fill_value(wanted, values)):
+            raise Mismatch("json_mismatch", "{} is {}, expected {}", path, Quoted(actual), Quoted(wanted))
+    for text in request.require:
+        condition = parse_condition(text)
+        if not condition.holds(document, values):
+            actual = condition.actual(document)
+            is_secret = actual and isinstance(actual, str) and SECRET_NAME.search(condition.path.rpartition(".")[2])
+            shown = MASK if is_secret else Quoted(actual)
+            raise Mismatch("json_mismatch", "{} is {}, required: {}", condition.subject, shown, text)

@@ -1,26 +1,42 @@
-"""Build an HTTP check's secret headers from files: bearer token, Basic auth and custom headers (shell)."""
+"""Build the secret headers of a request from its settings and files: bearer token, Basic auth and others (shell)."""
 
 from base64 import b64encode
 
-from canary.web.request import HttpRequest
+from canary.web.login_settings import LoginSettings, OAuth2
 from fivenines_core.io.secret_file import read_secret, read_token
 
 
-def secret_headers(check: HttpRequest) -> dict[str, str]:
-    """Return the headers from the files' current contents. Raises ``ValueError`` if a file has never been usable."""
+def secret_headers(login: LoginSettings) -> dict[str, str]:
+    """Return the headers with the files' current contents. Raises ``ValueError`` if a file has never been usable."""
     try:
-        headers = {name: read_token(file) for name, file in check.header_files.items()}
-        if check.token_file:
-            headers["Authorization"] = f"Bearer {read_token(check.token_file)}"
-        if check.password_file:  # RFC 7617, section 2
-            login = f"{check.username}:{read_secret(check.password_file)}"
-            headers["Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
+        headers = {name: read_token(file) for name, file in login.header_files.items()}
+        if token := read_token(login.token_file) if login.token_file else login.token:
+            headers["Authorization"] = f"Bearer {token}"
+        if login.username is not None:
+            headers["Authorization"] = basic_authorization(login.username, _password(login))
     except (OSError, ValueError) as error:
         raise ValueError(f"its login: {error}") from error
     return headers
 
 
-def file_secrets(check: HttpRequest) -> list[str]:
-    """Return the secrets that the check reads from files, as they are on the wire and in their files."""
-    password = [read_secret(check.password_file)] if check.password_file else []
-    return [*secret_headers(check).values(), *password]
+def basic_authorization(username: str, password: str) -> str:
+    """Return the value of the ``Authorization`` header (RFC 7617, section 2)."""
+    return f"Basic {b64encode(f'{username}:{password}'.encode()).decode()}"
+
+
+def client_secret(oauth2: OAuth2) -> str:
+    """Return the client's current secret. Raises ``ValueError`` if its file has never been usable."""
+    try:
+        return read_token(oauth2.client_secret_file) if oauth2.client_secret_file else oauth2.client_secret or ""
+    except (OSError, ValueError) as error:
+        raise ValueError(f"its login: {error}") from error
+
+
+def login_secrets(login: LoginSettings) -> list[str]:
+    """Return the login's secrets, as they are on the wire and in their files. Raises like :func:`secret_headers`."""
+    secrets = [*secret_headers(login).values(), _password(login), client_secret(login.oauth2) if login.oauth2 else ""]
+    return list(filter(None, secrets))
+
+
+def _password(login: LoginSettings) -> str:
+    return read_secret(login.password_file) if login.password_file else login.password or ""

@@ -1,90 +1,60 @@
-"""The settings of one HTTP request and of its expected response, in full and in shorthand (pure)."""
+"""The settings of one HTTP request and of its expected response (pure)."""
 
-import json
-from dataclasses import dataclass
-from functools import lru_cache
-from pathlib import Path
-from typing import Any, Literal, Self
-from urllib.parse import quote, urlsplit
+import re
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, JsonValue, model_validator
+from pydantic import BeforeValidator, Field, JsonValue, model_validator
 
+from canary.client.response import MAX_BODY_BYTES
 from canary.config.checks import JsonPath, Line, Pattern
-from canary.config.names import to_ascii_name
-from fivenines_core.model.masking import without_secrets
-from fivenines_core.model.plain_text import shorten
+from canary.config.connection import ConnectionSettings
+from canary.web.conditions import ConditionText
+from canary.web.login_settings import LoginSettings
+from canary.web.statuses import Statuses
+from canary.web.templates import as_text
+from canary.web.urls import HttpUrl, parse_target, summarize_request
 
-MAX_BODY_BYTES = 1024 * 1024
-MAX_SUMMARY_CHARS = 256
-"""A collector refuses a whole batch if the summary of one request is longer."""
-METHODS = ("get", "post", "put", "patch", "delete")
-WRITE_SUCCESS_STATUSES = (200, 201, 202, 204)
-"""The statuses that count as success, by default, for methods other than GET."""
-_QUERY_SAFE = "/%:@!$&'()*+,;=-._~?"
+DEFAULT_REDIRECTS = 20
+"""The limit of ``follow: true``, which is that of browsers."""
+MAX_REDIRECTS = 50
 
-
-@dataclass(frozen=True, slots=True)
-class UrlTarget:
-    """The host, port, scheme and request path of a URL."""
-
-    host: str
-    port: int
-    tls: bool
-    path: str
+_LOOKS_AT_THE_END = re.compile(r"\$|\\Z|\(\?!")
+"""A pattern with one of these may match the start of a body but not the whole."""
 
 
-@lru_cache(maxsize=1024)
-def parse_target(url: str) -> UrlTarget:
-    """Split an already validated URL into its parts."""
-    parts = urlsplit(url)
-    tls = parts.scheme == "https"
-    path = quote(parts.path or "/", safe="/%:@!$&'()*+,;=-._~")
-    query = f"?{quote(parts.query, safe=_QUERY_SAFE)}" if parts.query else ""
-    return UrlTarget(to_ascii_name(parts.hostname or ""), parts.port or (443 if tls else 80), tls, path + query)
+def _as_list(value: Any) -> Any:
+    return value if isinstance(value, list | tuple) else [value]
 
 
-@lru_cache(maxsize=4096)
-def _summarize_request(method: str, url: str) -> str:
-    start = urlsplit(url)._replace(query="", fragment="").geturl()[: MAX_SUMMARY_CHARS + 200]  # ample for any token
-    return shorten(f"{method} {without_secrets(start)}", MAX_SUMMARY_CHARS)
+def _validate_follow(value: Any) -> Any:
+    if isinstance(value, str):  # filled from the environment
+        value = int(value) if value.isdecimal() else {"true": True, "false": False}.get(value.lower(), value)
+    if not isinstance(value, int) or not 0 <= value <= MAX_REDIRECTS:
+        raise ValueError(f"write true, false or the maximum number of redirects, up to {MAX_REDIRECTS}")
+    return value
 
 
-class HttpRequest(BaseModel):
-    """One HTTP request, and what its response must be."""
+def _as_form_values(value: Any) -> Any:
+    values = _as_list(value)
+    if not all(isinstance(item, str | int | float | None) for item in values):
+        raise ValueError("a form's field holds a text or a list of texts; for nested values, use json")
+    return ["" if item is None else as_text(item) for item in values]
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
-    url: Line = Field(description="The http:// or https:// URL to request, including its path and query.")
-    method: Literal["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] = "GET"
-    headers: dict[Line, Line] = Field({}, max_length=50)
-    header_files: dict[Line, Path] = Field(
-        {}, max_length=50, description="Maps a request header to the file that holds its secret value."
+Follow = Annotated[bool | int, BeforeValidator(_validate_follow)]
+_OneOrMore = BeforeValidator(_as_list, json_schema_input_type=str | list[str])
+_FormValues = Annotated[
+    tuple[str, ...], BeforeValidator(_as_form_values, json_schema_input_type=str | float | bool | list[str] | None)
+]
+
+
+class ClientSettings(LoginSettings, ConnectionSettings):
+    """The settings that a request has, and that a journey passes to its steps."""
+
+    follow: Follow | None = Field(
+        None,
+        description=f"Follow redirects: true for up to {DEFAULT_REDIRECTS}, or the maximum number. Off unless set.",
     )
-    token_file: Path | None = Field(None, description="The file with a bearer token to send with the request.")
-    username: Line | None = Field(
-        None, description="The user name for HTTP basic authentication. Requires password_file."
-    )
-    password_file: Path | None = None
-    body: str | None = Field(None, max_length=65536)
-    ca_file: Path | None = Field(
-        None, description="The CA file that verifies the server's certificate. Defaults to the system's CAs."
-    )
-    expect_status: tuple[int, ...] = Field(
-        (200,), min_length=1, description="The HTTP status codes that count as success."
-    )
-    expect_headers: dict[Line, Pattern] = Field(
-        {}, description="Maps a response header to a regular expression that its value must match."
-    )
-    expect_json: dict[JsonPath, JsonValue] = Field(
-        {},
-        description="Maps a dotted path in the JSON response to the value expected there, for example "
-        "{'db.nodes[0].state': ok}.",
-    )
-    expect_body: tuple[str, ...] = Field((), description="Strings that the response body must contain.")
-    expect_body_pattern: Pattern | None = Field(
-        None, description="A regular expression that the response body must match."
-    )
-    max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
     excerpt: bool = Field(
         True,
         description="If true, a failure carries the start of the response's body and a few of its headers, without "
@@ -92,9 +62,78 @@ class HttpRequest(BaseModel):
     )
 
     @property
+    def max_redirects(self) -> int:
+        """The number of redirects to follow at most."""
+        return DEFAULT_REDIRECTS if self.follow is True else self.follow or 0
+
+
+class HttpRequest(ClientSettings):
+    """One HTTP request, and what its response must be."""
+
+    url: HttpUrl = Field(description="The http:// or https:// URL to request, including its path and query.")
+    method: Literal["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] = "GET"
+    body: str | None = Field(None, max_length=65536)
+    form: dict[str, _FormValues] | None = Field(
+        None, max_length=100, repr=False, description="The fields of a form, which are sent as the request's body."
+    )
+    expect_status: Statuses = Field(
+        (200,), description='The statuses that count as success: 200, 2xx, 200-299, "< 400", any, or a list of these.'
+    )
+    expect_url: Pattern | None = Field(
+        None, description="A regular expression that the final URL, after any redirects, must match."
+    )
+    expect_headers: dict[Line, Pattern] = Field(
+        {}, description="Maps a response header to a regular expression that its value must match."
+    )
+    lacks_headers: dict[Line, Pattern] = Field(
+        {},
+        description="Maps a response header to a regular expression that its value must not match. With an empty "
+        "one, the header must be absent.",
+    )
+    expect_json: dict[JsonPath, JsonValue] = Field(
+        {},
+        description="Maps a dotted path in the JSON response to the value expected there, for example "
+        "{'db.nodes[0].state': ok}.",
+    )
+    require: Annotated[tuple[ConditionText, ...], _OneOrMore] = Field(
+        (),
+        max_length=100,
+        description="Conditions on the JSON response, such as db.lag < 2.5, len(nodes) >= 3 or has(version).",
+    )
+    expect_body: Annotated[tuple[str, ...], _OneOrMore] = Field(
+        (), description="Strings that the response body must contain."
+    )
+    expect_whole_body: str | None = Field(
+        None, description="The text that the response body must equal, apart from white space around it."
+    )
+    expect_body_pattern: Annotated[tuple[Pattern, ...], _OneOrMore] | None = Field(
+        None, description="Regular expressions that the response body must match."
+    )
+    lacks: Annotated[tuple[Annotated[str, Field(min_length=1)], ...], _OneOrMore] = Field(
+        (), description="Strings that the response body must not contain."
+    )
+    lacks_pattern: Annotated[tuple[Pattern, ...], _OneOrMore] = Field(
+        (), description="Regular expressions that the response body must not match."
+    )
+    max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
+
+    @property
     def may_write(self) -> bool:
-        """True for every method but GET."""
-        return self.method != "GET"
+        """True for every method but GET and HEAD."""
+        return self.method not in ("GET", "HEAD")
+
+    @property
+    def needs_whole_body(self) -> bool:
+        """True if an expectation cannot be decided by the start of the body."""
+        if self.expect_json or self.require or self.lacks or self.lacks_pattern or self.expect_whole_body is not None:
+            return True
+        return any(map(_LOOKS_AT_THE_END.search, self.expect_body_pattern or ()))
+
+    @property
+    def needs_body(self) -> bool:
+        """True if anything is expected of the body."""
+        texts = self.expect_body or self.expect_body_pattern or self.lacks or self.lacks_pattern
+        return bool(texts or self.expect_json or self.require) or self.expect_whole_body is not None
 
     @property
     def host_and_port(self) -> tuple[str, int]:
@@ -105,57 +144,14 @@ class HttpRequest(BaseModel):
     @property
     def request_summary(self) -> str:
         """The method and URL, without the query string and tokens, which may be secret."""
-        return _summarize_request(self.method, self.url)
+        return summarize_request(self.method, self.url)
 
     @model_validator(mode="after")
-    def _check_url(self) -> Self:
-        parts = urlsplit(self.url)
-        if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
-            raise ValueError(f"url must be http://HOST… or https://HOST…, not {self.url}")
-        if parts.username or parts.password:
-            raise ValueError("no user name in the url: use username and password_file")
-        to_ascii_name(parts.hostname)
+    def _check_bodies(self) -> Self:
+        if self.form is not None and self.body is not None:
+            raise ValueError("a request has one body; keep form or body")
+        if self.form is not None and not self.may_write:
+            raise ValueError(f"{self.method} sends no form; write post: URL, or put the fields into the URL's query")
+        if self.method == "HEAD" and self.needs_body:
+            raise ValueError("the response to HEAD has no body to examine; write get: URL")
         return self
-
-    @model_validator(mode="after")
-    def _check_login(self) -> Self:
-        if (self.username is None) != (self.password_file is None):
-            raise ValueError("username and password_file belong together")
-        names = [*{name.lower() for name in self.headers}, *map(str.lower, self.header_files)]
-        names += ["authorization" for file in (self.token_file, self.password_file) if file]
-        if twice := next((name for name in names if names.count(name) > 1), None):
-            raise ValueError(
-                f"the header {twice} is set twice; keep one of headers, header_files, token_file, username"
-            )
-        return self
-
-
-def expand_request(written: dict[str, Any]) -> dict[str, Any]:
-    """Expand the shorthand of a request, such as ``{post: URL, json: …, expect: 201}``, into its settings."""
-    settings = dict(written)
-    url_keys = [key for key in ("url", *METHODS) if key in settings]
-    if len(url_keys) != 1:
-        raise ValueError("a check names one URL: https://HOST/PATH, {post: URL, json: …} or {url: URL, every: 10s}")
-    method = "get" if url_keys[0] == "url" else url_keys[0]
-    derived = {"url": settings.pop(url_keys[0]), "method": method.upper()}
-    if method != "get":
-        derived["expect_status"] = WRITE_SUCCESS_STATUSES
-    if "json" in settings:
-        settings |= _json_request(settings.pop("json"), settings.get("headers", {}))
-    if "expect" in settings:
-        derived |= _expand_expect(settings.pop("expect"))
-    return derived | settings
-
-
-def _json_request(body: Any, headers: Any) -> dict[str, Any]:
-    if isinstance(headers, dict) and "content-type" not in map(str.lower, headers):
-        headers = {"Content-Type": "application/json"} | headers
-    return {"body": json.dumps(body), "headers": headers}
-
-
-def _expand_expect(expect: Any) -> dict[str, Any]:
-    """Convert the shorthand ``expect`` to the matching ``expect_*`` setting, by its value."""
-    if isinstance(expect, dict):
-        return {"expect_json": expect}
-    values = expect if isinstance(expect, list) else [expect]
-    return {"expect_status" if all(isinstance(value, int) for value in values) else "expect_body": values}

@@ -4,10 +4,9 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from functools import lru_cache
 from urllib.parse import unquote, unquote_plus
 
-from canary.web.request import HttpRequest, parse_target
+from canary.web.message import Message
 from fivenines_core.model.masking import SECRET_NAME, path_tokens
 
 MIN_UNNAMED_CHARS = 8
@@ -16,9 +15,22 @@ MIN_UNNAMED_CHARS = 8
 _PUBLIC_HEADERS = re.compile(r"(?i)accept(-\w+)?|content-\w+|cache-control|connection|host|origin|user-agent")
 
 
-def http_secrets(check: HttpRequest, from_files: Iterable[str]) -> tuple[str, ...]:
-    """Return the values ``from_files``, and all that may be secret in the check's URL, headers and body."""
-    return _request_secrets(check.url, tuple(check.headers.items()), check.body or "", tuple(from_files))
+def http_secrets(message: Message, known: Iterable[str]) -> tuple[str, ...]:
+    """Return the ``known`` secrets, and all that may be secret in the request's URL, headers and body."""
+    path, _, query = message.target.path.partition("?")
+    private_headers = [(name, value) for name, value in message.headers.items() if not _PUBLIC_HEADERS.fullmatch(name)]
+    header_values = [*known, *possibly_secret(private_headers)]
+    secrets = [*header_values, *(part for value in header_values for part in _credentials(value))]
+    secrets += _with_decoded([*path_tokens(path), *possibly_secret(_parameters(query))])
+    return tuple(dict.fromkeys([*secrets, *body_secrets(message.body or "")]))
+
+
+def body_secrets(body: str) -> list[str]:
+    """Return the values of a form or JSON body that are stored under a name such as ``password``."""
+    secrets = _with_decoded([value for name, value in _parameters(body) if SECRET_NAME.search(name)])
+    with suppress(ValueError, RecursionError):
+        secrets += named_secrets(json.loads(body))
+    return secrets
 
 
 def named_secrets(document: object, name: str = "") -> Iterator[str]:
@@ -34,20 +46,8 @@ def named_secrets(document: object, name: str = "") -> Iterator[str]:
             yield document
 
 
-@lru_cache(maxsize=4096)
-def _request_secrets(
-    url: str, headers: tuple[tuple[str, str], ...], body: str, from_files: tuple[str, ...]
-) -> tuple[str, ...]:
-    path, _, query = parse_target(url).path.partition("?")
-    private_headers = [(name, value) for name, value in headers if not _PUBLIC_HEADERS.fullmatch(name)]
-    header_values = [*from_files, *_possibly_secret(private_headers)]
-    form_values = (value for name, value in _parameters(body) if SECRET_NAME.search(name))
-    encoded = [*path_tokens(path), *_possibly_secret(_parameters(query)), *form_values]
-    secrets = [*header_values, *(part for value in header_values for part in _credentials(value))]
-    secrets += [*encoded, *map(unquote, encoded), *map(unquote_plus, encoded)]
-    with suppress(ValueError, RecursionError):
-        secrets += named_secrets(json.loads(body))
-    return tuple(dict.fromkeys(secrets))
+def _with_decoded(encoded: list[str]) -> list[str]:
+    return [*encoded, *map(unquote, encoded), *map(unquote_plus, encoded)]
 
 
 def _parameters(query: str) -> list[tuple[str, str]]:
@@ -55,7 +55,8 @@ def _parameters(query: str) -> list[tuple[str, str]]:
     return [(part.partition("=")[0] if "=" in part else "", part.split("=", 1)[-1]) for part in query.split("&")]
 
 
-def _possibly_secret(pairs: Iterable[tuple[str, str]]) -> list[str]:
+def possibly_secret(pairs: Iterable[tuple[str, str]]) -> list[str]:
+    """Return the values that are long, or have a name such as ``token``."""
     return [value for name, value in pairs if SECRET_NAME.search(name) or len(value) >= MIN_UNNAMED_CHARS]
 
 

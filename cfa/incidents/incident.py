@@ -11,6 +11,8 @@ from typing import Any, Literal, Self
 
 import msgspec
 
+from fivenines_core.wire.steps import TimedStep
+
 Severity = Literal["watch", "ticket", "page"]
 Span = tuple[float, float]
 Side = Literal["client", "server", "both"]
@@ -100,7 +102,8 @@ class FailureExample:
     """One failed attempt, with enough detail to find it in a log.
 
     For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response. ``body`` is the
-    start of its body and ``headers`` holds a few of its headers, both without secrets.
+    start of its body and ``headers`` holds a few of its headers, both without secrets. ``redirected_to`` is the URL
+    that failed if redirects led there, and ``steps`` are those of a journey.
     """
 
     at: float
@@ -115,6 +118,8 @@ class FailureExample:
     asked: str | None = None
     body: str | None = None
     headers: dict[str, str] | None = None
+    redirected_to: str | None = None
+    steps: tuple[TimedStep, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

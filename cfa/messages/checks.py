@@ -10,12 +10,12 @@ from cfa.messages.description import (
     failure_phrase,
     on_request,
     response_facts,
-    short_request,
     some_of,
 )
 from cfa.messages.message import Fact, ServiceRow
 from fivenines_core.model.formatting import join_names, percent
 from fivenines_core.model.reasons import phrase_of, step_of
+from fivenines_core.model.requests import short_request
 
 MAX_ROWS = 10
 PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")

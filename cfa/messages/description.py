@@ -10,10 +10,10 @@ from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.reasons import REASONS, phrase_of
+from fivenines_core.model.requests import short_request
 
 MAX_NAMES = 3
 MAX_NAME_CHARS = 40
-_URL = re.compile(r"(\S+) https?://[^/]+(/.*)?")
 _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 
 
@@ -67,12 +67,6 @@ def some_of(names: Sequence[str], limit: int = MAX_NAMES) -> str:
     return join_names(names if len(names) <= limit else [*names[: limit - 1], f"{len(names) - limit + 1} more"])
 
 
-def short_request(request: str) -> str:
-    """Drop the host from an HTTP request: ``POST /orders``. Other requests stay as they are."""
-    url = _URL.fullmatch(request)
-    return f"{url[1]} {url[2] or '/'}" if url else request
-
-
 def on_request(failures: Collection[FailureExample]) -> str:
     """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
     requests = {failure.asked or failure.endpoint for failure in failures}
@@ -93,10 +87,12 @@ def failure_phrase(reason: str, examples: Collection[FailureExample]) -> str:
 
 
 def response_facts(example: FailureExample | None) -> Iterator[Fact]:
-    """Yield why a response was wrong, unless the reason says it all, and the start of its body."""
+    """Yield where redirects led, why a response was wrong, unless the reason says it all, and its start."""
     if example is None:
         return
     reason = REASONS.get(example.reason)
+    if example.redirected_to:
+        yield Fact("Redirected to", example.redirected_to, is_quote=True)
     if example.detail and (reason is None or reason.has_detail or (example.status or 400) < 400):
         yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
     if example.body:

@@ -20,7 +20,7 @@ from canary.kinds.registry import AnyCheck
 from canary.kinds.runner import CheckRunner
 from canary.kinds.tls import TlsCheck
 from canary.schedule.plan import Host
-from canary.web.request import parse_target
+from canary.web.urls import parse_target
 from fivenines.commands.check_results import CheckResult
 from fivenines_core.wire.observation import Phase
 

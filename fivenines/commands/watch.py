@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from canary.kinds.http import HttpCheck
-from canary.web.request import parse_target
+from canary.web.urls import parse_target
 from fivenines.commands.check_results import CheckResult, format_steps
 from fivenines.commands.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.probe_once import run_checks

@@ -109,6 +109,17 @@ CHECK_REASONS = {
     "json_mismatch": _wrong("unexpected JSON", _CHECK_DATA, "expect (expect_json)"),
     "body_mismatch": _wrong("unexpected content", _CHECK_DATA, "expect (expect_body)"),
     "body_too_large": _wrong("response too large", _CHECK_DATA, "the URL: at most 1 MiB is read"),
+    "url_mismatch": _wrong("unexpected final URL", "check its redirects", "expect_url"),
+    "redirect_loop": Reason(_FAULT, "too many redirects", "check its redirects and its proxy's", "follow", True),
+    "bad_redirect": Reason(_FAULT, "unusable redirect", "check its redirects and its proxy's", "the URL", True),
+    "value_missing": _wrong("value missing from the response", _CHECK_DATA, "keep"),
+    "value_unusable": _wrong("unusable value from an earlier step", _CHECK_DATA, "keep"),
+    "token_failed": Reason(
+        _FAULT, "OAuth2 token endpoint failed", "check the authorization server", "token_url", has_detail=True
+    ),
+    "token_refused": Reason(
+        _FAULT, "OAuth2 client refused", "check the client's secret and scopes", "oauth2", has_detail=True
+    ),
     "answer_mismatch": _wrong("unexpected response", _CHECK_LOG, "expect"),
     "dns_wrong_rcode": _wrong("unexpected DNS response code", _CHECK_RECORDS, "expect_rcode"),
     "dns_wrong_answers": _wrong("unexpected DNS records", _CHECK_RECORDS, "expect (expect_answers)"),

@@ -8,6 +8,10 @@ BODY = "body"
 """The start of the response, as one line of text."""
 HEADER_PREFIX = "header."
 """Followed by the name of a response header, in lower case."""
+REDIRECTED_TO = "redirected_to"
+"""The URL that failed, if redirects led there."""
+STEPS = "steps"
+"""The times of a journey's steps (:mod:`fivenines_core.wire.steps`)."""
 
 MAX_ATTRIBUTES = 16
 MAX_KEY_CHARS = 64
@@ -26,7 +30,11 @@ def within_limits(attributes: Mapping[str, str]) -> bool:
 
 def response_attributes(body: str, headers: Mapping[str, str]) -> dict[str, str]:
     """Return the attributes of a response, without empty values and without the last headers if they do not fit."""
-    candidates = {BODY: body} | {HEADER_PREFIX + name: value for name, value in headers.items()}
+    return fitting({BODY: body} | {HEADER_PREFIX + name: value for name, value in headers.items()})
+
+
+def fitting(candidates: Mapping[str, str]) -> dict[str, str]:
+    """Return the attributes that are not empty, without the last ones if they do not fit."""
     attributes = {key: value for key, value in candidates.items() if value}
     while not within_limits(attributes):
         attributes.popitem()

@@ -7,8 +7,6 @@ from typing import Literal, cast
 
 import msgspec
 
-from fivenines_core.model.plain_text import shorten
-
 MAX_LABEL_BYTES = 600
 """For all labels together, which leaves room among the attributes for the failed step's response."""
 
@@ -29,7 +27,8 @@ def encode_steps(steps: Sequence[TimedStep]) -> str:
     """Return one line for each step, such as ``ok 12 GET /login``. Long labels are shortened to fit."""
     labels = [step.label for step in steps]
     while len(msgspec.json.encode(labels)) > MAX_LABEL_BYTES and (longest := max(map(len, labels))) > 2:
-        labels = [shorten(label, longest * 4 // 5) for label in labels]
+        limit = longest * 4 // 5
+        labels = [label if len(label) <= limit else f"{label[: limit - 1]}…" for label in labels]
     return "\n".join(f"{step.state} {step.ms:.0f} {label}" for step, label in zip(steps, labels, strict=True))
 
 

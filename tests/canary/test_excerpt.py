@@ -5,7 +5,8 @@ import json
 
 import pytest
 
-from canary.web.expectations import http_problem
+from canary.client.response import Response
+from canary.web.expectations import Mismatch, verify_response
 from fivenines_core.wire import attributes
 from tests.canary.test_checks import check, run, site, talker
 
@@ -148,5 +149,7 @@ async def test_a_wrong_tcp_reply_is_quoted_without_the_password(hold):
 )
 def test_a_mismatch_quotes_no_secret(settings, detail):
     wanted = check(kind="http", url="http://shop.test/", **settings)
-    problem = http_problem(wanted, 200, {"set-cookie": "sid=abcd"}, b'{"state": "bad key hunter2"}', ["hunter2"])
-    assert problem[1] == detail
+    response = Response(200, {"set-cookie": "sid=abcd"}, body=b'{"state": "bad key hunter2"}')
+    with pytest.raises(Mismatch) as mismatch:
+        verify_response(wanted, wanted.url, response, {})
+    assert mismatch.value.detail(["hunter2"]) == detail

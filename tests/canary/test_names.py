@@ -8,7 +8,7 @@ from pydantic import TypeAdapter, ValidationError
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.names import NameServer, to_ascii_name
 from canary.kinds.registry import AnyCheck
-from canary.web.request import parse_target
+from canary.web.urls import parse_target
 
 
 @pytest.mark.parametrize(

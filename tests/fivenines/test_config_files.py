@@ -9,8 +9,9 @@ from cryptography.hazmat.primitives import serialization
 from typer.testing import CliRunner
 
 from canary.kinds.http import HttpCheck
-from canary.web.exchange import http_request
-from canary.web.expectations import http_problem
+from canary.client.response import Response
+from canary.web.expectations import Mismatch, verify_response
+from canary.web.logins import secret_headers
 from cluster.api.certificates import ensure
 from cluster.config import ClusterConfig
 from cluster.config.topology import build
@@ -98,11 +99,11 @@ def test_a_check_takes_its_login_from_files_and_follows_them(tmp_path: Path) -> 
     file = tmp_path / "secret"
     file.write_text("open sesame\n")
     basic = HttpCheck(kind="http", name="a", url="http://a/", username="Aladdin", password_file=file)
-    assert b"\r\nAuthorization: Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==\r\n" in http_request(basic, "a")
+    assert secret_headers(basic) == {"Authorization": "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ=="}
     check = HttpCheck(kind="http", name="a", url="http://a/", token_file=file, header_files={"X-Key": file})
-    for written, sent in (("one", b"one"), ("second\n", b"second"), ("a\nB: c", b"second")):
+    for written, sent in (("one", "one"), ("second\n", "second"), ("a\nB: c", "second")):
         file.write_text(written)
-        assert b"\r\nX-Key: %s\r\nAuthorization: Bearer %s\r\n" % (sent, sent) in http_request(check, "a")
+        assert secret_headers(check) == {"X-Key": sent, "Authorization": f"Bearer {sent}"}
 
 
 @pytest.mark.parametrize(
@@ -117,8 +118,9 @@ def test_a_check_takes_its_login_from_files_and_follows_them(tmp_path: Path) -> 
 )
 def test_an_expected_text_is_found_in_the_pages_own_encoding(content_type: str, body: bytes) -> None:
     check = HttpCheck(kind="http", name="a", url="http://a/", expect_body=("für 5 €",))
-    assert http_problem(check, 200, {"content-type": content_type}, body) is None
-    assert http_problem(check, 200, {"content-type": content_type}, body.replace(b"f", b"t")) is not None
+    verify_response(check, check.url, Response(200, {"content-type": content_type}, body=body), {})
+    with pytest.raises(Mismatch):
+        verify_response(check, check.url, Response(200, {"content-type": content_type}, body=body.replace(b"f", b"t")), {})
 
 
 def test_recipients_may_stand_in_one_line() -> None:

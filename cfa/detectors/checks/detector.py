@@ -17,7 +17,8 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.subject import Subject, subject_of
-from fivenines_core.wire.attributes import BODY, response_headers
+from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
+from fivenines_core.wire.steps import decode_steps
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -221,6 +222,8 @@ def _to_failure(subject: Subject, observation: Observation, host: str, now: floa
         asked=observation.asked,
         body=attributes.get(BODY),
         headers=response_headers(attributes) or None,
+        redirected_to=attributes.get(REDIRECTED_TO),
+        steps=decode_steps(attributes.get(STEPS, "")) or None,
     )
     is_wrong, phase = observation.outcome is Outcome.WRONG_ANSWER, observation.phase and str(observation.phase)
     return Failure((subject.check, subject.address or ""), subject.location, is_planned, is_wrong, phase, example)

@@ -1,0 +1,172 @@
+"""The ``journey`` check: several HTTP requests in order, as one customer would make them (shell)."""
+
+import uuid
+from time import monotonic
+from typing import Literal, NamedTuple, Self
+
+from pydantic import Field, model_validator
+
+from canary.client.probe import HostTools, Probe
+from canary.client.trace import Trace
+from canary.config.checks import AddressedCheck
+from canary.kinds.kind import Kind
+from canary.web.exchange import Requester, keep_earliest_expiry, prepare_request
+from canary.web.expectations import Mismatch
+from canary.web.keep import extract
+from canary.web.request import ClientSettings
+from canary.web.session import Session
+from canary.web.statuses import accepted_codes
+from canary.web.step import MAX_STEPS, UUID, Step, WrittenStep, check_placeholders, home_urls
+from canary.web.templates import PLACEHOLDER
+from canary.web.urls import MAX_SUMMARY_CHARS, parse_target
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.requests import short_request
+from fivenines_core.wire.attributes import STEPS, fitting
+from fivenines_core.wire.steps import TimedStep, encode_steps
+
+MAX_CLEANUP_SECONDS = 5.0
+"""After the deadline, the ``always`` steps get the timeout once more, but at most this."""
+
+
+class JourneyCheck(ClientSettings, AddressedCheck, Kind):
+    """A check that sends several HTTP requests in order, with shared cookies and one timeout."""
+
+    keys = ("steps",)
+
+    kind: Literal["journey"]
+    steps: tuple[WrittenStep, ...] = Field(
+        min_length=1, max_length=MAX_STEPS, description="The requests, in order. See docs/reference/checks/journeys.md."
+    )
+
+    @model_validator(mode="after")
+    def _check_steps(self) -> Self:
+        check_placeholders(self.resolved_steps())
+        return self
+
+    def resolved_steps(self) -> list[Step]:
+        """Return the steps with the journey's settings, and with whole URLs in place of paths."""
+        urls, elsewhere = home_urls(self.steps), self.model_copy(update={"server_name": None})
+        return [
+            step.within(self if self.is_first_site(url) else elsewhere, step.url if PLACEHOLDER.match(step.url) else url)
+            for step, url in zip(self.steps, urls, strict=True)
+        ]
+
+    def is_first_site(self, url: str) -> bool:
+        """Return True if the URL has the first step's origin, to which ``addresses`` and ``server_name`` apply."""
+        return parse_target(url).origin == parse_target(self.steps[0].url).origin
+
+    @property
+    def may_write(self) -> bool:
+        """True: even a journey that only reads opens sessions, and costs several requests."""
+        return True
+
+    @property
+    def host_and_port(self) -> tuple[str, int]:
+        """The host name and port of the first step."""
+        return self.steps[0].host_and_port
+
+    @property
+    def request_summary(self) -> str:
+        """The journey's name."""
+        return f"journey {self.name}"
+
+    @property
+    def target(self) -> str:
+        """The number of steps, and the first URL without secrets."""
+        return f"{len(self.steps)} step{'s' * (len(self.steps) > 1)} from {without_secrets(self.steps[0].url)}"
+
+    def prepare(self) -> None:
+        """Load the files of the logins and of TLS."""
+        for step in self.resolved_steps():
+            prepare_request(step)
+
+    async def attempt(self, probe: Probe) -> Trace:
+        """Run the steps."""
+        return await probe.tools.resource(id(self), lambda: _Journey(self, probe.tools)).run(probe)
+
+
+class _PreparedStep(NamedTuple):
+    settings: Step
+    requester: Requester
+    placeholders: set[str]
+    label: str
+    summary: str
+
+
+class _Journey:
+    """Runs one journey on one canary host."""
+
+    def __init__(self, check: JourneyCheck, tools: HostTools) -> None:
+        self._check = check  # kept alive, since its id is this object's key
+        self._steps: list[_PreparedStep] = []
+        for number, (step, home_url) in enumerate(zip(check.resolved_steps(), home_urls(check.steps), strict=True), 1):
+            addresses = check.addresses if check.is_first_site(home_url) else ()
+            requester = Requester(tools, check.name, step, home_url=home_url, addresses=addresses)
+            label = step.name or short_request(step.request_summary)
+            summary = shorten(f"step {step.name or number}, {step.request_summary}", MAX_SUMMARY_CHARS)
+            self._steps.append(_PreparedStep(step, requester, step.placeholders(), label, summary))
+
+    async def run(self, probe: Probe) -> Trace:
+        """Return the trace of the first step that failed, or else of the last, with the times of all."""
+        session, began = Session(values={UUID: str(uuid.uuid4())}), monotonic()
+        cleanup_ends = probe.deadline + min(max(0.0, probe.deadline - began), MAX_CLEANUP_SECONDS)
+        traces: list[Trace] = []
+        timed: list[TimedStep] = []
+        failure: Trace | None = None
+        for index, step in enumerate(self._steps):
+            if failure is not None and not (step.settings.always and self._can_run(step, session)):
+                timed.append(TimedStep(step.label, "skipped"))
+                continue
+            started, deadline = monotonic(), probe.deadline
+            if step.settings.always:  # a cleanup that hangs leaves time for the others
+                remaining = sum(later.settings.always for later in self._steps[index:])
+                now = max(started, deadline)
+                deadline = now + (cleanup_ends - now) / remaining
+            trace = await self._run_step(step, probe, session, deadline)
+            if failure is None and trace.verdict is None and trace.ended > probe.deadline:
+                trace.fail("deadline")
+            if failure is None and trace.verdict is not None:
+                failure, trace.failed_step = trace, step.summary
+            traces.append(trace)
+            timed.append(TimedStep(step.label, "failed" if trace.verdict else "ok", (trace.ended - started) * 1000))
+        return _combine(failure or traces[-1], traces, timed)
+
+    def close(self) -> None:
+        """Do nothing: a journey keeps no connections."""
+
+    @staticmethod
+    def _can_run(step: _PreparedStep, session: Session) -> bool:
+        """Return False if the step needs a value that was never kept: then there is nothing to clean up."""
+        return step.placeholders <= session.values.keys()
+
+    @staticmethod
+    async def _run_step(step: _PreparedStep, probe: Probe, session: Session, deadline: float) -> Trace:
+        """Send the request and keep its values, even from a wrong body: a cleanup may need them."""
+        settings, trace = step.settings, await step.requester.exchange(probe, session, deadline)
+        if trace.status not in accepted_codes(settings.expect_status):
+            return trace
+        cookies, mismatches = dict(session.cookies.pairs()), []
+        for name, source in settings.keep.items():
+            try:
+                value = extract(name, source, trace.headers, trace.body, cookies, max_bytes=settings.max_body_bytes)
+                session.keep(name, value)
+            except Mismatch as mismatch:
+                mismatches.append(mismatch)
+        if mismatches and trace.verdict is None:
+            step.requester.record(trace, mismatches[0], session.secrets())
+        return trace
+
+
+def _combine(result: Trace, traces: list[Trace], timed: list[TimedStep]) -> Trace:
+    """Make one step's trace that of the journey, which belongs to the address of the first step."""
+    first = traces[0]
+    result.address, result.ended, result.steps = first.address, traces[-1].ended, tuple(timed)
+    result.attributes = fitting({STEPS: encode_steps(timed)} | (result.attributes or {}))
+    if result.verdict is None:
+        result.final_url = None
+        result.dns_ms, result.tcp_ms, result.tls_ms = first.dns_ms, first.tcp_ms, first.tls_ms
+        result.http_ms = sum(step.ms for step in timed) - sum(filter(None, (first.dns_ms, first.tcp_ms, first.tls_ms)))
+    for trace in traces:
+        keep_earliest_expiry(result, trace)
+    return result

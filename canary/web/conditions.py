@@ -1,0 +1,200 @@
+"""Parse and evaluate the conditions of ``require``, such as ``db.lag < 2.5`` or ``len(nodes) >= 3`` (pure).
+
+A condition is one comparison. There are no ``and``, ``or`` or nested expressions, so its cost is bounded by its length.
+"""
+
+import json
+import math
+import operator
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Annotated
+
+from pydantic import AfterValidator, Field
+
+from canary.config.json_path import MISSING, equal, find, parse_path
+from canary.web.templates import PLACEHOLDER, Values, as_text, fill, fill_value
+
+MAX_CHARS = 1000
+
+_STRING = r'"(?:[^"\\]|\\.)*"'
+_PATH = rf'(?:\[{_STRING}\]|[^\s"()<>=!])+'
+_HAS = re.compile(rf"(not\s+|!\s*)?has\(\s*({_PATH})\s*\)")
+_COMPARISON = re.compile(
+    rf"(?:len\(\s*({_PATH})\s*\)|({_PATH}))(?:\s*(==|!=|<=|>=|<|>)|\s+(not\s+)?(in|contains|matches)\b)\s*(.*)", re.S
+)
+_ITEM = re.compile(rf"""\s*({_STRING}|'[^']*'|[^,"'\[\]]+?)\s*(?:,|\Z)""")
+_JOINED = re.compile(r"&&|\|\||\s(?:and|or)\s", re.I)
+_NUMBER = re.compile(r"-?\d{1,300}(?:\.\d+)?(?:[eE][+-]?\d+)?", re.ASCII)
+_ORDERS: dict[str, Callable[[float, float], bool]] = {
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+_EXAMPLES = "db.lag < 2.5, state == ok, state in [ok, warm], len(nodes) >= 3, has(version) or name matches ^v2"
+
+
+@dataclass(frozen=True, slots=True)
+class _OtherPath:
+    """A right-hand side that is another value of the document, written ``$.path``."""
+
+    path: str
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """A comparison of the value at ``path``, or of its length, with ``wanted``."""
+
+    path: str
+    operator: str
+    wanted: object = None
+    is_negated: bool = False
+    of_length: bool = False
+
+    @property
+    def subject(self) -> str:
+        """The left-hand side."""
+        return f"len({self.path})" if self.of_length else self.path
+
+    def actual(self, document: object) -> object:
+        """Return the value of the left-hand side, or ``MISSING``."""
+        value = find(document, self.path)
+        if self.of_length:
+            return len(value) if isinstance(value, str | list | dict) else MISSING
+        return value
+
+    def holds(self, document: object, values: Values) -> bool:
+        """Evaluate the condition. A missing value, or one that cannot be compared, fails even a negated comparison."""
+        actual = self.actual(document)
+        if self.operator == "has":
+            return (actual is not MISSING and actual is not None) != self.is_negated
+        if isinstance(self.wanted, _OtherPath):
+            wanted = find(document, self.wanted.path)
+        elif self.operator == "matches":
+            wanted = fill(str(self.wanted), values, re.escape)
+        else:
+            wanted = fill_value(self.wanted, values)
+        result = None if actual is MISSING or wanted is MISSING else _compare(actual, self.operator, wanted)
+        return result is not None and result != self.is_negated
+
+
+def _compare(actual: object, comparison: str, wanted: object) -> bool | None:
+    """Return the result, or None if the values cannot be compared."""
+    match comparison:
+        case "==":
+            return equal(actual, wanted)
+        case "in":
+            return any(equal(actual, item) for item in wanted) if isinstance(wanted, list) else None
+        case "contains" if isinstance(actual, str):
+            return as_text(wanted) in actual
+        case "contains":
+            return _compare(wanted, "in", actual)
+        case "matches":
+            return re.search(str(wanted), as_text(actual)) is not None
+    left, right = _as_number(actual), _as_number(wanted)
+    return None if left is None or right is None else _ORDERS[comparison](left, right)
+
+
+def _as_number(value: object) -> float | None:
+    """Return a number, also one in a string: many APIs quote decimals and 64-bit integers."""
+    if isinstance(value, str) and _NUMBER.fullmatch(value):
+        value = json.loads(value.lstrip("0") or "0") if value.isdigit() else float(value)
+    return value if isinstance(value, int | float) and not isinstance(value, bool) else None
+
+
+@lru_cache(maxsize=4096)
+def parse_condition(text: str) -> Condition:
+    """Parse a condition. Raises ``ValueError`` with the remedy."""
+    text = text.strip()
+    comparison = _COMPARISON.fullmatch(text)
+    is_pattern = comparison is not None and comparison[5] == "matches"
+    if _JOINED.search(re.sub(rf"{_STRING}|'[^']*'", "", text)) and not is_pattern:
+        raise ValueError("write each condition as an entry of its own: all must hold; for a choice, write x in [a, b]")
+    if has := _HAS.fullmatch(text):
+        parse_path(has[2])
+        return Condition(has[2], "has", is_negated=bool(has[1]))
+    if comparison is None:
+        hint = "write == to compare" if re.match(rf"{_PATH}\s*=", text) else f"write a condition such as {_EXAMPLES}"
+        raise ValueError(f"{hint}, not {text!r}")
+    length_path, path, symbol, negation, word, right = comparison.groups()
+    parse_path(length_path or path)
+    name = "==" if symbol == "!=" else symbol or word
+    if not right:
+        raise ValueError(f"write a value after {symbol or word}")
+    wanted = _parse_pattern(right) if is_pattern else _parse_value(right)
+    condition = Condition(length_path or path, name, wanted, symbol == "!=" or bool(negation), bool(length_path))
+    _check_types(condition, right)
+    return condition
+
+
+def _check_types(condition: Condition, right: str) -> None:
+    wanted = condition.wanted
+    if isinstance(wanted, _OtherPath) or PLACEHOLDER.fullmatch(right):
+        return
+    if condition.operator == "in" and not (isinstance(wanted, list) and wanted):
+        raise ValueError(f"write a list after in, such as [ok, warm], not {right}; quote the whole condition in YAML")
+    if condition.operator in _ORDERS and _as_number(wanted) is None:
+        raise ValueError(f"write a number without a unit after {condition.operator}, or $.PATH, not {right}")
+    if condition.of_length and condition.operator not in (*_ORDERS, "in") and type(wanted) is not int:
+        raise ValueError(f"compare {condition.subject} with a whole number, not {right}")
+
+
+def _parse_pattern(text: str) -> str:
+    """Return a regular expression. Quotes around it are dropped, and its backslashes stay as they are."""
+    is_quoted = len(text) > 1 and text[0] == text[-1] and text[0] in "\"'"
+    if not is_quoted and re.search(r"\s", text):
+        raise ValueError(f"put a pattern with spaces in quotes: '{text}'")
+    pattern = text[1:-1] if is_quoted else text
+    try:
+        re.compile(pattern)
+    except re.error as error:
+        raise ValueError(f"not a regular expression: {error}") from error
+    return pattern
+
+
+def _parse_value(text: str) -> object:
+    if text.startswith(("$.", "$[")):
+        parse_path(text)
+        return _OtherPath(text)
+    try:
+        return json.loads(text, parse_constant=str, parse_float=_finite)
+    except (json.JSONDecodeError, RecursionError):
+        pass
+    if text.startswith("[") and text.endswith("]"):
+        return _parse_list(text[1:-1].strip())
+    if re.fullmatch(r"'[^']*'", text):
+        return text[1:-1]
+    if text in ("True", "False", "None"):
+        raise ValueError(f"write true, false or null as JSON does, or '{text}' in quotes for the text")
+    if re.search(r"""[\s"'\[\]()]|^[=<>]""", PLACEHOLDER.sub("x", text)):
+        raise ValueError(f"write a number, true, false, null, one word, a text in quotes or a list, not {text}")
+    return text
+
+
+def _finite(text: str) -> float:
+    if not math.isfinite(number := float(text)):
+        raise ValueError(f"{text} is too large for a number; put it in quotes if it is a text")
+    return number
+
+
+def _parse_list(text: str) -> list[object]:
+    items, at = [], 0
+    while at < len(text):
+        if not (item := _ITEM.match(text, at)):
+            raise ValueError(f"write a list such as [ok, 'warming up', 3], not [{text}]")
+        if item[1].startswith(("$.", "$[")):
+            raise ValueError(f"a list holds values, not paths such as {item[1]}")
+        items.append(_parse_value(item[1]))
+        at = item.end()
+    return items
+
+
+def _validate(text: str) -> str:
+    parse_condition(text)
+    return text
+
+
+ConditionText = Annotated[str, Field(max_length=MAX_CHARS), AfterValidator(_validate)]

@@ -1,0 +1,85 @@
+"""The settings with which an HTTP request identifies itself: headers, a token, a password or OAuth2 (pure)."""
+
+from pathlib import Path
+from typing import Annotated, Any, Self
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+
+from canary.config.checks import Line
+from canary.web.urls import HttpUrl
+
+LOGIN_SETTINGS = ("token", "token_file", "username", "password", "password_file", "oauth2")
+
+
+def _split_words(value: Any) -> Any:
+    return value.split() if isinstance(value, str) else value
+
+
+def _strip(value: Any) -> Any:
+    return value.strip() if isinstance(value, str) else value
+
+
+Secret = Annotated[Line, Field(min_length=1)]
+
+
+class OAuth2(BaseModel):
+    """The client credentials with which a check gets its bearer token (RFC 6749, section 4.4)."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    token_url: HttpUrl = Field(description="The URL of the token endpoint.")
+    client_id: Line = Field(min_length=1)
+    client_secret: Secret | None = Field(None, repr=False, description="The client's secret, usually as ${NAME}.")
+    client_secret_file: Path | None = Field(None, description="The file with the client's secret.")
+    scopes: Annotated[tuple[Line, ...], BeforeValidator(_split_words, json_schema_input_type=str | list[str])] = ()
+    params: dict[Line, Line] = Field(
+        {}, max_length=20, repr=False, description="More parameters of the token request, such as audience."
+    )
+
+    @model_validator(mode="after")
+    def _require_one_secret(self) -> Self:
+        if (self.client_secret is None) == (self.client_secret_file is None):
+            raise ValueError("write either client_secret: ${NAME} or client_secret_file: FILE")
+        return self
+
+
+class LoginSettings(BaseModel):
+    """The headers and the login of a request, or of all steps of a journey."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    headers: dict[Line, Line] = Field({}, max_length=50)
+    header_files: dict[Line, Path] = Field(
+        {}, max_length=50, description="Maps a request header to the file that holds its secret value."
+    )
+    token: Annotated[Secret, BeforeValidator(_strip)] | None = Field(
+        None, repr=False, description="A bearer token to send with the request, usually as ${NAME}."
+    )
+    token_file: Path | None = Field(None, description="The file with a bearer token to send with the request.")
+    username: Line | None = Field(
+        None, description="The user name for HTTP basic authentication. Requires password or password_file."
+    )
+    password: Secret | None = Field(None, repr=False, description="The password of username, usually as ${NAME}.")
+    password_file: Path | None = None
+    oauth2: OAuth2 | None = Field(None, description="The client credentials with which to get a bearer token.")
+
+    @property
+    def has_login(self) -> bool:
+        """True if the settings produce an ``Authorization`` header."""
+        is_header = any(name.lower() == "authorization" for name in (*self.headers, *self.header_files))
+        return is_header or any(getattr(self, name) is not None for name in LOGIN_SETTINGS)
+
+    @model_validator(mode="after")
+    def _check_login(self) -> Self:
+        if (self.username is None) != (self.password is None and self.password_file is None):
+            raise ValueError("username and password_file belong together, or username and password: ${NAME}")
+        logins = [name for name in LOGIN_SETTINGS if name != "username" and getattr(self, name) is not None]
+        if len(logins) > 1:
+            raise ValueError(f"the header authorization is set twice; keep {logins[0]} or {logins[1]}")
+        names = [*{name.lower() for name in self.headers}, *map(str.lower, self.header_files)]
+        names += ["authorization" for _ in logins]
+        if twice := next((name for name in names if names.count(name) > 1), None):
+            raise ValueError(
+                f"the header {twice} is set twice; keep one of {', '.join(('headers', 'header_files', *logins))}"
+            )
+        return self

@@ -1,0 +1,50 @@
+"""Derive the request that a redirect asks for, as RFC 9110, section 15.4, and browsers do (pure)."""
+
+import re
+import string
+from dataclasses import replace
+from urllib.parse import quote, urljoin
+
+from canary.web.message import Message
+from canary.web.urls import UrlTarget, split_url
+
+REDIRECTS = frozenset({301, 302, 303, 307, 308})
+MAX_URL_CHARS = 16 * 1024
+
+_HOST = re.compile(r"(?=.{1,254}\Z)(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?|[0-9a-f.]*:[0-9a-f:.]+", re.ASCII)
+
+
+def resolve_url(base: str, reference: str, encoding: str = "utf-8") -> tuple[str, UrlTarget]:
+    """Return the URL that a response names, and its parts. Raises ``ValueError`` if it cannot be requested."""
+    if len(reference) > MAX_URL_CHARS:
+        raise ValueError(f"the URL has more than {MAX_URL_CHARS} characters")
+    try:
+        url = urljoin(base, _escape(reference.strip().encode(encoding)))
+        target = split_url(url)
+    except ValueError as error:
+        raise ValueError("it is no http:// or https:// URL, or has a login in it") from error
+    if not _HOST.fullmatch(target.host):
+        raise ValueError("its host name is invalid")
+    return url, target
+
+
+def _escape(reference: bytes) -> str:
+    """Read raw bytes as UTF-8, so that a host name can be converted, or else percent-encode them as they are."""
+    try:
+        return reference.decode()
+    except UnicodeDecodeError:
+        return quote(reference, safe=string.punctuation)
+
+
+def redirected(message: Message, status: int, location: str) -> Message:
+    """Return the next request. ``location`` is the header's bytes as Latin-1. Raises ``ValueError``."""
+    url, target = resolve_url(message.url, location, "latin-1")
+    if (status == 303 and message.method not in ("GET", "HEAD")) or (status < 303 and message.method == "POST"):
+        headers = {name: value for name, value in message.headers.items() if not name.lower().startswith("content-")}
+        return Message("GET", url, target, headers)
+    return replace(message, url=url, target=target)
+
+
+def is_upgrade(origin: UrlTarget, target: UrlTarget) -> bool:
+    """Return True if ``target`` is the same site over HTTPS: the same host, from port 80 to port 443."""
+    return origin.origin == (target.host, 80, False) and target.origin == (origin.host, 443, True)

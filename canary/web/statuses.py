@@ -1,0 +1,61 @@
+"""Parse the HTTP statuses that a check accepts: ``200``, ``2xx``, ``200-299``, ``< 400`` or ``any`` (pure)."""
+
+import re
+from functools import lru_cache
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator
+
+ALL = frozenset(range(100, 1000))
+"""Statuses above 599 are not standard, but some sites send them."""
+
+_FORM = re.compile(r"(?:([1-9])xx|([1-9]\d\d) ?- ?([1-9]\d\d)|(<=|>=|<|>|!=|==|) ?([1-9]\d\d))", re.ASCII)
+_REMEDY = 'write a status such as 200, 2xx, 200-299, "< 400" or any, or a list of these'
+
+
+def _codes(status: int | str) -> frozenset[int]:
+    """Return the codes that one entry stands for: none if it is in no known form."""
+    if status == "any":
+        return ALL
+    if not (form := _FORM.fullmatch(str(status))):
+        return frozenset()
+    hundreds, first, last, operator, number = form.groups()
+    if hundreds:
+        return frozenset(range(int(hundreds) * 100, int(hundreds) * 100 + 100))
+    if first:
+        return frozenset(range(int(first), int(last) + 1))
+    code = int(number)
+    ranges = {"<": range(100, code), "<=": range(100, code + 1), ">": range(code + 1, 1000), ">=": range(code, 1000)}
+    return ALL - {code} if operator == "!=" else frozenset(ranges.get(operator, (code,)))
+
+
+@lru_cache(maxsize=256)
+def accepted_codes(statuses: tuple[int | str, ...]) -> frozenset[int]:
+    """Return the codes that any of the entries accepts."""
+    return frozenset[int]().union(*map(_codes, statuses))
+
+
+def is_status_range(text: str) -> bool:
+    """Return True if the text stands for several statuses among the standard ones, and so is hardly a page's text."""
+    codes = _codes(text.strip().lower())
+    return len(codes) > 1 and text.strip().lower() != "any" and all(int(n) <= 600 for n in re.findall(r"\d+", text))
+
+
+def _normalize(written: Any) -> tuple[int | str, ...]:
+    entries = written.split(",") if isinstance(written, str) else written
+    statuses: list[int | str] = []
+    for entry in entries if isinstance(entries, list | tuple) else [entries]:
+        text = " ".join(str(int(entry) if isinstance(entry, float) and entry.is_integer() else entry).lower().split())
+        if not _codes(text):
+            raise ValueError(f"{_REMEDY}, not {text or 'nothing'}")
+        statuses.append(int(text) if text.isdigit() else text)
+    if not statuses:
+        raise ValueError(_REMEDY)
+    if "any" not in statuses and len(statuses) > 1 and accepted_codes(tuple(statuses)) >= set(range(200, 600)):
+        raise ValueError("one entry of the list is enough to pass, so every status would; write a range: 200-299")
+    return tuple(statuses)
+
+
+Statuses = Annotated[
+    tuple[int | str, ...], BeforeValidator(_normalize, json_schema_input_type=int | str | list[int | str])
+]

@@ -1,0 +1,122 @@
+"""The settings of a journey's step, and the rules that hold between steps (pure)."""
+
+import json
+import re
+from collections.abc import Sequence
+from typing import Annotated, Any
+from urllib.parse import urljoin, urlsplit
+
+from pydantic import AfterValidator, BeforeValidator, Field, JsonValue
+
+from canary.config.checks import Line
+from canary.web.keep import KeptSource
+from canary.web.login_settings import LOGIN_SETTINGS
+from canary.web.request import ClientSettings, HttpRequest
+from canary.web.shorthand import METHODS, expand_request
+from canary.web.templates import NAME, PLACEHOLDER
+from canary.web.urls import validate_url
+
+MAX_STEPS = 20
+UUID = "uuid"
+"""The placeholder that every run fills with a new random id."""
+
+_TEMPLATED = {"url", "headers", "body", "form", "require"} | {
+    name for name in HttpRequest.model_fields if name.startswith(("expect_", "lacks"))
+}
+
+
+def _validate_step_url(url: str) -> str:
+    if url.startswith("/") or PLACEHOLDER.match(url):
+        return url
+    if PLACEHOLDER.search(re.split(r"[/?#]", url.partition("://")[2])[0]):
+        raise ValueError('a kept value cannot be part of the host; keep the whole URL and write "{{name}}"')
+    return validate_url(url)
+
+
+def _validate_value_name(name: str) -> str:
+    if not re.fullmatch(NAME, name):
+        raise ValueError("a kept value's name starts with a letter and has letters, digits, '_' and '-'")
+    return name
+
+
+class Step(HttpRequest):
+    """One request of a journey. Its URL, headers, body and expectations may hold placeholders such as {{cart}}."""
+
+    url: Annotated[Line, AfterValidator(_validate_step_url)] = Field(
+        description="A URL, a path on the site of the step before, or a placeholder for a kept URL."
+    )
+    name: Line | None = Field(None, min_length=1, max_length=40, description="The step's name in pages and the console.")
+    keep: dict[Annotated[str, AfterValidator(_validate_value_name)], KeptSource] = Field(
+        {}, max_length=20, description="The values to keep from the response for later steps, by name."
+    )
+    always: bool = Field(False, description="If true, the step runs even after an earlier one has failed, to clean up.")
+
+    @property
+    def needs_whole_body(self) -> bool:
+        """True if an expectation or a kept value cannot be decided by the start of the body."""
+        return super().needs_whole_body or any(source.reads_body for source in self.keep.values())
+
+    def placeholders(self) -> set[str]:
+        """Return the names of the values that the step uses."""
+        return set(PLACEHOLDER.findall(json.dumps(self.model_dump(include=_TEMPLATED))))
+
+    def within(self, journey: ClientSettings, url: str) -> "Step":
+        """Return the step with this URL, and with the journey's settings where it has none of its own."""
+        fields = ClientSettings.model_fields
+        update = {name: getattr(journey, name) for name in fields if getattr(self, name) == fields[name].default}
+        own_names = {name.lower() for name in (*self.headers, *self.header_files)}
+        if self.has_login:
+            own_names.add("authorization")
+            update = {name: value for name, value in update.items() if name not in LOGIN_SETTINGS}
+        for name in ("headers", "header_files"):
+            shared = {key: value for key, value in getattr(journey, name).items() if key.lower() not in own_names}
+            update[name] = shared | getattr(self, name)
+        return self.model_copy(update=update | {"url": url})
+
+
+def _expand_step(value: Any) -> Any:
+    if isinstance(value, dict) and any(isinstance(value.get(key), dict) for key in ("url", *METHODS)):
+        raise ValueError('put a URL that starts with a placeholder in quotes: get: "{{name}}"')
+    return expand_request({"url": value} if isinstance(value, str) else value) if isinstance(value, str | dict) else value
+
+
+class ShortStep(Step):
+    """A step in shorthand, with the method as the key of its URL."""
+
+    url: str | None = None  # type: ignore[assignment]  # this class only describes the shorthand in the JSON Schema
+    get: str | None = None
+    head: str | None = None
+    options: str | None = None
+    post: str | None = None
+    put: str | None = None
+    patch: str | None = None
+    delete: str | None = None
+    json_body: JsonValue = Field(None, alias="json", description="The request's body, which is sent as JSON.")
+    status: int | str | list[int | str] | None = Field(None, description="Short for expect_status.")
+    expect: JsonValue = Field(None, description="A status, text that the body must contain, or JSON values.")
+
+
+WrittenStep = Annotated[Step, BeforeValidator(_expand_step, json_schema_input_type=str | ShortStep)]
+
+
+def home_urls(steps: Sequence[Step]) -> list[str]:
+    """Return for each step the last URL that is written in full, at that step or before. Raises ``ValueError``."""
+    if not urlsplit(steps[0].url).scheme:
+        raise ValueError("the first step needs a whole URL, such as https://shop.example/login")
+    urls: list[str] = []
+    for step in steps:
+        is_kept = PLACEHOLDER.match(step.url)
+        urls.append(urls[-1] if is_kept else validate_url(urljoin(urls[-1], step.url)) if step.url[0] == "/" else step.url)
+    return urls
+
+
+def check_placeholders(steps: Sequence[Step]) -> None:
+    """Raise ``ValueError`` if a step uses a value that no earlier step keeps."""
+    known = {UUID}
+    for number, step in enumerate(steps, 1):
+        if unknown := sorted(step.placeholders() - known):
+            raise ValueError(
+                f"step {number} uses {{{{{unknown[0]}}}}}, which no earlier step keeps; add keep: {{{unknown[0]}: …}} "
+                f"to one, or use {', '.join(sorted(known))}"
+            )
+        known |= step.keep.keys()

@@ -1,0 +1,68 @@
+"""Fill the ``{{name}}`` placeholders of a journey's step with kept values, escaped for their place (pure).
+
+A placeholder whose name is not among the values stays as written, so a check outside a journey sends it literally.
+"""
+
+import json
+import re
+from collections.abc import Callable, Mapping
+from urllib.parse import quote
+
+NAME = r"[A-Za-z_][A-Za-z0-9_-]*"
+PLACEHOLDER = re.compile(rf"\{{\{{ *({NAME}) *\}}\}}")
+_JSON_PART = re.compile(rf'"(?:[^"\\]|\\.)*"(\s*:)?|{PLACEHOLDER.pattern}')
+
+Values = Mapping[str, object]
+"""Kept values by name. Those from JSON have their JSON type."""
+
+
+def as_text(value: object) -> str:
+    """Return a text as it is, and any other value as JSON."""
+    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+
+
+def fill(template: str, values: Values, escape: Callable[[str], str] = str) -> str:
+    """Replace the placeholders in one pass, so that a value is never read as a template."""
+    if not values:
+        return template
+    return PLACEHOLDER.sub(lambda name: escape(as_text(values[name[1]])) if name[1] in values else name[0], template)
+
+
+def fill_url(template: str, values: Values) -> str:
+    """Fill a URL. A value is one path segment or parameter, unless it starts the URL. Raises ``ValueError``."""
+    start = PLACEHOLDER.match(template)
+    split = start.end() if start else 0
+    return fill(template[:split], values) + fill(template[split:], values, _escape_url_part)
+
+
+def _escape_url_part(text: str) -> str:
+    if text in (".", ".."):  # no escape protects these: servers decode them before they normalize a path
+        raise ValueError("a kept value of only dots would change the URL's path")
+    return quote(text, safe="")
+
+
+def fill_json(template: str, values: Values) -> str:
+    """Fill a JSON text. A placeholder that is a whole value keeps its type; within a string it is escaped."""
+
+    def replace(part: re.Match[str]) -> str:
+        whole = None if part[1] else PLACEHOLDER.fullmatch(part[0].strip('"'))
+        if whole and whole[1] in values:
+            return json.dumps(values[whole[1]])
+        return fill(part[0], values, lambda text: json.dumps(text)[1:-1])
+
+    return _JSON_PART.sub(replace, template) if values else template
+
+
+def fill_value(expected: object, values: Values) -> object:
+    """Fill the strings of an expected JSON value. A placeholder that is a whole string keeps its type."""
+    if not values:
+        return expected
+    match expected:
+        case str():
+            whole = PLACEHOLDER.fullmatch(expected)
+            return values[whole[1]] if whole and whole[1] in values else fill(expected, values)
+        case list():
+            return [fill_value(item, values) for item in expected]
+        case dict():
+            return {key: fill_value(item, values) for key, item in expected.items()}
+    return expected
