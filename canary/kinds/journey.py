@@ -48,7 +48,9 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
         """Return the steps with the journey's settings, and with whole URLs in place of paths."""
         urls, elsewhere = home_urls(self.steps), self.model_copy(update={"server_name": None})
         return [
-            step.within(self if self.is_first_site(url) else elsewhere, step.url if PLACEHOLDER.match(step.url) else url)
+            step.within(
+                self if self.is_first_site(url) else elsewhere, step.url if PLACEHOLDER.match(step.url) else url
+            )
             for step, url in zip(self.steps, urls, strict=True)
         ]
 

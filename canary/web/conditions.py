@@ -23,10 +23,11 @@ _STRING = r'"(?:[^"\\]|\\.)*"'
 _PATH = rf'(?:\[{_STRING}\]|[^\s"()<>=!])+'
 _HAS = re.compile(rf"(not\s+|!\s*)?has\(\s*({_PATH})\s*\)")
 _COMPARISON = re.compile(
-    rf"(?:len\(\s*({_PATH})\s*\)|({_PATH}))(?:\s*(==|!=|<=|>=|<|>)|\s+(not\s+)?(in|contains|matches)\b)\s*(.*)", re.S
+    rf"(?:len\(\s*({_PATH})\s*\)|({_PATH}))(?:\s*(==|!=|<=|>=|<|>)|\s+(not\s+)?(in|contains|matches)\b)\s*(.*)",
+    re.DOTALL,
 )
 _ITEM = re.compile(rf"""\s*({_STRING}|'[^']*'|[^,"'\[\]]+?)\s*(?:,|\Z)""")
-_JOINED = re.compile(r"&&|\|\||\s(?:and|or)\s", re.I)
+_JOINED = re.compile(r"&&|\|\||\s(?:and|or)\s", re.IGNORECASE)
 _NUMBER = re.compile(r"-?\d{1,300}(?:\.\d+)?(?:[eE][+-]?\d+)?", re.ASCII)
 _ORDERS: dict[str, Callable[[float, float], bool]] = {
     "<": operator.lt,

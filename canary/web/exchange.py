@@ -80,7 +80,14 @@ class Requester:
             self._encode = cache(self._message.encode)
         message = self._message
         attempt = AttemptRequest(
-            self._endpoint, self._connection, probe.turn, self._encode, probe.deadline, address=probe.address, settings=request, is_enough=self._is_enough
+            self._endpoint,
+            self._connection,
+            probe.turn,
+            self._encode,
+            probe.deadline,
+            address=probe.address,
+            settings=request,
+            is_enough=self._is_enough,
         )
         trace = await self._tools.http.attempt(attempt)
         if trace.verdict is None:
@@ -161,7 +168,12 @@ class Requester:
         return trace
 
     def _next_message(
-        self, message: Message, status: int, location: str, session: Session, repeats: Counter[tuple[str, str, str | None]]
+        self,
+        message: Message,
+        status: int,
+        location: str,
+        session: Session,
+        repeats: Counter[tuple[str, str, str | None]],
     ) -> Message:
         """Return the request that a redirect asks for. Raises ``Mismatch`` if it must not be followed."""
         if max(repeats.values()) > MAX_REPEATS:
@@ -196,7 +208,14 @@ class Requester:
         session.sent.append(message)
         enough = partial(is_enough, request, session.values)
         attempt = AttemptRequest(
-            endpoint, connection, probe.turn, message.encode, deadline, address=address, settings=settings, is_enough=enough
+            endpoint,
+            connection,
+            probe.turn,
+            message.encode,
+            deadline,
+            address=address,
+            settings=settings,
+            is_enough=enough,
         )
         trace = await self._tools.http.attempt(attempt)
         if trace.address:

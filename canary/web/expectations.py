@@ -143,7 +143,9 @@ def _verify_text(request: HttpRequest, text: str, values: Values) -> None:
             raise Mismatch("body_mismatch", "no {} in {} bytes", Quoted(part), len(text.encode(errors="replace")))
     for pattern in request.expect_body_pattern or ():
         if not _search(pattern, text, values):
-            raise Mismatch("body_mismatch", "nothing like /{}/ in {} bytes", pattern, len(text.encode(errors="replace")))
+            raise Mismatch(
+                "body_mismatch", "nothing like /{}/ in {} bytes", pattern, len(text.encode(errors="replace"))
+            )
     whole = request.expect_whole_body
     if whole is not None and text.strip() != fill(whole, values).strip():
         raise Mismatch("body_mismatch", "the body is not exactly {}", Quoted(whole))

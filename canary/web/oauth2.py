@@ -79,7 +79,11 @@ class TokenCache:
             if other.verdict is None and other.status not in _REFUSED:
                 trace, self._secret_in_body = other, not self._secret_in_body
         if verdict := trace.verdict:
-            return trace if verdict.reason in OWN_FAULTS else self._failure(trace, "token_failed", phrase_of(verdict.reason))
+            return (
+                trace
+                if verdict.reason in OWN_FAULTS
+                else self._failure(trace, "token_failed", phrase_of(verdict.reason))
+            )
         response = _json_object(trace)
         if not 200 <= (trace.status or 0) < 300:
             error = f", {str(response['error'])[:200]!r}" if "error" in response else ""

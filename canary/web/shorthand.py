@@ -2,7 +2,6 @@
 
 import json
 import re
-from http import HTTPStatus
 from typing import Any
 
 from canary.web.statuses import is_status_range
@@ -12,7 +11,7 @@ METHODS = ("get", "head", "options", "post", "put", "patch", "delete")
 WRITE_SUCCESS_STATUSES = (200, 201, 202, 204)
 """The statuses that count as success, by default, for methods other than GET and HEAD."""
 
-_STANDARD_STATUSES = frozenset(str(status.value) for status in HTTPStatus if status >= HTTPStatus.OK)
+_STANDARD_STATUS = re.compile(r"20[0-8]|30[0-8]|4[0-2][0-9]|431|451|50[0-9]|51[01]")
 _COMPARISON = re.compile(r"\s*(?:[<>]=?|[=!]=)\s*-?\d+(?:\.\d+)?\s*")
 _JSON_START = re.compile(r"""\s*(?:\[\s*)?\{\s*["']""")
 
@@ -38,7 +37,7 @@ def expand_request(written: dict[str, Any]) -> dict[str, Any]:
 
 def is_quoted_status(value: object) -> bool:
     """Return True for a text such as ``"200"``, which ``expect`` reads as a status unless the check names another."""
-    return isinstance(value, str) and value.strip() in _STANDARD_STATUSES
+    return isinstance(value, str) and _STANDARD_STATUS.fullmatch(value.strip()) is not None
 
 
 def _set_status(settings: dict[str, Any], status: Any) -> None:

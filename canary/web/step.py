@@ -45,7 +45,9 @@ class Step(HttpRequest):
     url: Annotated[Line, AfterValidator(_validate_step_url)] = Field(
         description="A URL, a path on the site of the step before, or a placeholder for a kept URL."
     )
-    name: Line | None = Field(None, min_length=1, max_length=40, description="The step's name in pages and the console.")
+    name: Line | None = Field(
+        None, min_length=1, max_length=40, description="The step's name in pages and the console."
+    )
     keep: dict[Annotated[str, AfterValidator(_validate_value_name)], KeptSource] = Field(
         {}, max_length=20, description="The values to keep from the response for later steps, by name."
     )
@@ -77,7 +79,9 @@ class Step(HttpRequest):
 def _expand_step(value: Any) -> Any:
     if isinstance(value, dict) and any(isinstance(value.get(key), dict) for key in ("url", *METHODS)):
         raise ValueError('put a URL that starts with a placeholder in quotes: get: "{{name}}"')
-    return expand_request({"url": value} if isinstance(value, str) else value) if isinstance(value, str | dict) else value
+    return (
+        expand_request({"url": value} if isinstance(value, str) else value) if isinstance(value, str | dict) else value
+    )
 
 
 class ShortStep(Step):
@@ -106,7 +110,9 @@ def home_urls(steps: Sequence[Step]) -> list[str]:
     urls: list[str] = []
     for step in steps:
         is_kept = PLACEHOLDER.match(step.url)
-        urls.append(urls[-1] if is_kept else validate_url(urljoin(urls[-1], step.url)) if step.url[0] == "/" else step.url)
+        urls.append(
+            urls[-1] if is_kept else validate_url(urljoin(urls[-1], step.url)) if step.url[0] == "/" else step.url
+        )
     return urls
 
 

@@ -132,7 +132,9 @@ CHECK_REASONS = {
     "value_mismatch": _wrong("unexpected result", _CHECK_DATA, "expect"),
     "write_not_read_back": _wrong("write not read back", "check whether reads go to a replica, or data is evicted"),
     "write_not_permitted": Reason(_FAULT, "the check may not write", "grant its user the right to write", "write"),
-    "protocol_error": Reason(_FAULT, "invalid response", "check what listens on that port", "the port", has_detail=True),
+    "protocol_error": Reason(
+        _FAULT, "invalid response", "check what listens on that port", "the port", has_detail=True
+    ),
     "grpc_not_serving": Reason(_FAULT, "gRPC service not serving", "check its log and its dependencies"),
     "grpc_error": Reason(_FAULT, "gRPC error", _CHECK_LOG, "the service's name", has_detail=True),
     "command_failed": Reason(_FAULT, "command failed", "read its output, or run it yourself", has_detail=True),

@@ -158,7 +158,9 @@ async def test_a_huge_page_fails_only_where_its_body_matters(pooled: bool) -> No
         asked = {"kind": "http", "url": f"http://127.0.0.1:{served.port}/", "pooled": pooled}
         assert (await run(check(**asked)))[0] == ""
         assert (await run(check(**asked, expect_headers={"x-state": "well"})))[0] == ""
-        assert (await run(check(**asked, expect_body=["all well"])))[0] == "body_too_large"
+        assert (await run(check(**asked, expect_body=["all well"])))[0] == ""
+        for needs_the_rest in ({"expect_body": "further down"}, {"lacks": "error"}, {"expect_body_pattern": "well *$"}):
+            assert (await run(check(**asked, **needs_the_rest)))[0] == "body_too_large"
         assert (await run(check(**asked, max_body_bytes=5000)))[0] == "body_too_large"
 
 

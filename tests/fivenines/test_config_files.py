@@ -8,8 +8,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from typer.testing import CliRunner
 
-from canary.kinds.http import HttpCheck
 from canary.client.response import Response
+from canary.kinds.http import HttpCheck
 from canary.web.expectations import Mismatch, verify_response
 from canary.web.logins import secret_headers
 from cluster.api.certificates import ensure
@@ -120,7 +120,9 @@ def test_an_expected_text_is_found_in_the_pages_own_encoding(content_type: str, 
     check = HttpCheck(kind="http", name="a", url="http://a/", expect_body=("für 5 €",))
     verify_response(check, check.url, Response(200, {"content-type": content_type}, body=body), {})
     with pytest.raises(Mismatch):
-        verify_response(check, check.url, Response(200, {"content-type": content_type}, body=body.replace(b"f", b"t")), {})
+        verify_response(
+            check, check.url, Response(200, {"content-type": content_type}, body=body.replace(b"f", b"t")), {}
+        )
 
 
 def test_recipients_may_stand_in_one_line() -> None:

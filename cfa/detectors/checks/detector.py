@@ -18,9 +18,9 @@ from cfa.statistics.objective import Objective
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.subject import Subject, subject_of
 from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
-from fivenines_core.wire.steps import decode_steps
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
+from fivenines_core.wire.steps import decode_steps
 
 SECONDS_PER_MONITOR, MAX_EVALUATION_SECONDS = 0.001, 0.5
 """The pause between two evaluations grows with the number of failing services, which bounds their cost."""
