@@ -7,6 +7,7 @@ A *cell* is one recurring probe: endpoint, operation and connection type. A requ
 handled it. A planned probe without a usable result is counted as *unobserved*: neither good nor bad.
 """
 
+import math
 from bisect import bisect_left
 from collections.abc import Callable
 from time import monotonic
@@ -24,8 +25,8 @@ from canary.schedule.plan import Cell, Host
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.latency_limit import latency_bounds
-from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.own_faults import OWN_FAULTS
+from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.own_faults import OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
 STOOD_STILL_SECONDS = 5.0
@@ -58,7 +59,9 @@ class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
 def _is_own_fault(result: ProbeResult) -> bool:
     """Return True if this host could not make the probe. A store's refusals of our key are evaluated elsewhere."""
     reason = result.verdict.reason
-    return reason in OWN_FAULTS and (reason == "no_network" or result.cell.operation is OperationClass.CHECK)
+    if result.cell.operation is OperationClass.CHECK:
+        return reason in OWN_FAULTS or reason == STILL_RUNNING
+    return reason == "no_network"
 
 
 def _round(milliseconds: float) -> float:
@@ -99,6 +102,7 @@ class Recorder:
         self._selfcheck = selfcheck
         self._flush_now = flush_now
         self._counters: dict[tuple[Cell, str, Level, RequestPath], tuple[SeriesCounter, ProbeStats]] = {}
+        self._warned_at: dict[tuple[Cell, Level, Verdict], float] = {}
 
     def record(self, result: ProbeResult) -> bool:
         """Count the result. Return False if it is discarded because this host stalled or is at fault."""
@@ -119,7 +123,7 @@ class Recorder:
             stats.success(bucket, total_ms / 1000)
             bounds = self._latency_bounds.get(result.table)
             counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
-            if trace.warning is not None:
+            if trace.warning is not None and self._admit_warning(result, trace.warning):
                 counter.warning(self._observation(msgspec.structs.replace(result, verdict=trace.warning), path))
             if self._counts.is_full:
                 self._flush_now()
@@ -128,6 +132,18 @@ class Recorder:
         counter.failure(self._observation(result, path))
         self._flush_now()
         self._request_self_check(result)
+        return True
+
+    def _admit_warning(self, result: ProbeResult, warning: Verdict) -> bool:
+        """Return False if a check has reported the same warning recently."""
+        if result.cell.operation is not OperationClass.CHECK:
+            return True
+        key = (result.cell, result.level, warning)
+        if result.intended - self._warned_at.get(key, -math.inf) < WARNING_REPEAT_SECONDS:
+            return False
+        if len(self._warned_at) >= MAX_CACHED_PATHS:
+            self._warned_at.clear()
+        self._warned_at[key] = result.intended
         return True
 
     def _request_self_check(self, result: ProbeResult) -> None:

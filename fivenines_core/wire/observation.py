@@ -8,6 +8,9 @@ bad because the customer's own limit or mistake caused them. Successes are only 
 from dataclasses import dataclass
 from enum import StrEnum
 
+WARNING_REPEAT_SECONDS = 60.0
+"""A check's warning accompanies a success only this often, since every observation is stored."""
+
 
 class Vantage(StrEnum):
     """The kind of observer that counted a request: a canary, a customer's client or the server itself."""

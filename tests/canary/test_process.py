@@ -662,7 +662,7 @@ async def test_checks_are_asked_beside_the_store_and_without_one(tmp_path: Path)
 
 
 async def test_a_certificate_that_ends_soon_is_told_beside_the_success(tmp_path: Path) -> None:
-    """Each attempt is good, and brings the warning with it."""
+    """Each attempt succeeds. The warning comes with the first, and is not stored again at every probe."""
     context, authority = certificate(tmp_path, days=3.0, hosts=("127.0.0.1",))
     server = await asyncio.start_server(answer_ok, "127.0.0.1", 0, ssl=context)
     asked = {"kind": "tls", "name": "shop", "host": "127.0.0.1", "port": server.sockets[0].getsockname()[1]}
@@ -671,9 +671,11 @@ async def test_a_certificate_that_ends_soon_is_told_beside_the_success(tmp_path:
         settings = config(dns, store, (collector.url,), free_ports(), checks=checks, endpoints=())
         async with running(settings):
             await collector.until(lambda: sum(sum(r.counts.values()) for r in collector.readings()) > 3)
-    for reading in collector.readings():
-        assert reading.counts == {Outcome.SUCCESS: len(reading.failures)}
-        assert {one.reason for one in reading.failures} == {"certificate_expires_soon"}
+    readings = [reading for reading in collector.readings() if reading.series.level is Level.ATTEMPT]
+    assert {outcome for reading in readings for outcome in reading.counts} == {Outcome.SUCCESS}
+    warnings = [(reading.series.host, warning.reason) for reading in readings for warning in reading.failures]
+    assert {reason for _, reason in warnings} == {"certificate_expires_soon"}
+    assert len(warnings) == len(set(warnings))
 
 
 async def test_a_zone_of_any_name_has_a_port_by_its_place(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,8 +1,10 @@
 """A certificate that ends soon is a ticket: whoever it belongs to has time, and its service has answered everybody."""
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 import numpy as np
+import pytest
 
 from cfa.config import CfaConfig
 from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, CertificateExpiryDetector
@@ -36,10 +38,13 @@ def answered(second: int, *, ends: str | None, check: str = "shop-tls", service:
 
 
 def renewed(judgement: Evaluator, second: int, **which: str) -> list[IncidentEvent]:
-    """What is told while a check finds nothing to warn of any more."""
-    return [
-        event for n in range(RENEWED_SUCCESSES) for event in judgement.step(answered(second + n, ends=None, **which))
-    ]
+    """Return the events of just enough successes without a warning."""
+    seconds = (second + 8 * n for n in range(RENEWED_SUCCESSES))
+    return certificate_events(judgement, (answered(at, ends=None, **which) for at in seconds))
+
+
+def certificate_events(evaluator: Evaluator, entries: Iterable[FeedEntry]) -> list[IncidentEvent]:
+    return [event for entry in entries for event in evaluator.step(entry) if "certificates" in event.incident.id]
 
 
 def test_it_is_one_ticket_from_the_first_warning_to_the_renewal_and_the_service_is_at_100_percent() -> None:
@@ -73,7 +78,7 @@ def test_a_second_certificate_is_news_of_the_same_ticket_and_a_closed_one_stays_
     (fewer,) = renewed(judgement, 2)
     assert "shop" not in fewer.incident.summary
     assert [one.event for one in judgement._resolve(opened.incident.id)] == ["closed"]
-    assert judgement.step(answered(30, ends=ENDS, check="mail-tls", service="mail")) == []
+    assert judgement.step(answered(160, ends=ENDS, check="mail-tls", service="mail")) == []
 
 
 def test_a_check_that_is_asked_no_more_keeps_no_ticket_open() -> None:
@@ -82,3 +87,23 @@ def test_a_check_that_is_asked_no_more_keeps_no_ticket_open() -> None:
     later = answered(int(CertificateExpiryDetector.forget_seconds) + 1, ends=None, check="another")
     closed = [event.incident for event in judgement.step(later) if event.event == "closed"]
     assert {"service": "shop"} in [one.scope for one in closed]
+
+
+@pytest.mark.parametrize(("every", "closes_after"), [(2, 150), (60, 1200)])
+def test_the_ticket_stays_open_between_repeated_warnings_and_closes_after_renewal(every, closes_after) -> None:
+    evaluator = Evaluator(CfaConfig())
+    expiring = (answered(at, ends=None if at % 60 else ENDS) for at in range(0, 181, every))
+    assert [event.event for event in certificate_events(evaluator, expiring)] == ["opened"]
+    quiet = (answered(180 + at, ends=None) for at in range(every, closes_after, every))
+    assert certificate_events(evaluator, quiet) == []
+    (closed,) = certificate_events(evaluator, [answered(180 + closes_after, ends=None)])
+    assert closed.event == "closed"
+
+
+def test_addresses_with_different_certificates_do_not_update_the_ticket_in_turn() -> None:
+    evaluator, later = Evaluator(CfaConfig()), "ends at 2027-01-11 12:00 UTC"
+    both = (answered(at, ends=later if at % 60 else ENDS) for at in range(0, 300, 30))
+    assert [event.event for event in certificate_events(evaluator, both)] == ["opened"]
+    (update,) = certificate_events(evaluator, (answered(at, ends=later) for at in range(300, 1000, 30)))
+    assert update.event == "updated"
+    assert later in update.incident.summary

@@ -3,20 +3,25 @@
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
-from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
 RENEWED_SUCCESSES = 20
 """The consecutive successes without a warning needed to close; another address may still serve the old certificate."""
+RENEWED_SECONDS = 2.5 * WARNING_REPEAT_SECONDS
+"""The time without a warning that is needed as well, since most successes of a frequent check carry none."""
 
 
 class CertificateWarning(EndpointWarning):
-    """A check's warning that the certificate of ``service`` expires soon; ``ends`` describes when."""
+    """A check's warning that a certificate of ``service`` expires soon. ``ends`` describes when, and sorts by time."""
 
     service: str
     ends: str
     renewed: int = 0
-    """The successes without the warning since it was last reported."""
+    """The successes since that certificate was last reported, at ``warned_at``."""
+    warned_at: float = 0.0
+    next_ends: str | None = None
+    """A certificate that expires later, if one was reported since then."""
 
 
 class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
@@ -33,19 +38,21 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
 
     def _ingest_reading(self, reading: Reading, at: float) -> None:
         check = reading.series.endpoint or ""
-        ends = [
-            result.detail or ""
-            for result in reading.failures
-            if result.reason == self.reason and result.outcome is Outcome.SUCCESS
-        ]
+        warned = (result for result in reading.failures if result.outcome is Outcome.SUCCESS)
+        ends = min((result.detail or "" for result in warned if result.reason == self.reason), default=None)
         known = self.warnings.get(check)
-        if ends:
+        if ends is not None and (known is None or ends <= known.ends):
             since = known.since if known else float(reading.at)
-            self.warnings[check] = CertificateWarning(since, at, reading.series.table, min(ends))
+            self.warnings[check] = CertificateWarning(since, at, reading.series.table, ends, warned_at=at)
         elif known is not None:
-            known.at, known.renewed = at, known.renewed + reading.counts.get(Outcome.SUCCESS, 0)
-            if known.renewed >= RENEWED_SUCCESSES:
+            known.at, known.next_ends = at, ends or known.next_ends
+            known.renewed += reading.counts.get(Outcome.SUCCESS, 0)
+            if known.renewed < RENEWED_SUCCESSES or at - known.warned_at < RENEWED_SECONDS:
+                return
+            if known.next_ends is None:
                 self._mark_healthy(check)
+            else:
+                self.warnings[check] = CertificateWarning(known.since, at, known.service, known.next_ends, warned_at=at)
 
     def _details(self, active: dict[str, CertificateWarning]) -> IncidentDetails:
         services = sorted({warning.service for warning in active.values()})
