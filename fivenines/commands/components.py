@@ -10,7 +10,14 @@ import typer
 
 from canary.client.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from fivenines.commands.options import ConfigOption, fail, first_cause, load_config_or_exit, print_warnings
+from fivenines.commands.options import (
+    ConfigOption,
+    fail,
+    first_cause,
+    load_config_or_exit,
+    print_warnings,
+    require_runnable_checks,
+)
 from fivenines.config.origin import Purpose
 from fivenines.embedded.part import configure_logging
 from fivenines.embedded.reloading import Reloader
@@ -76,6 +83,7 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
     _check_zone(zone, reloader.config.canary.zones)
     if not reloader.config.canary.endpoints and not reloader.config.canary.checks:
         fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
+    require_runnable_checks(reloader.config)
     _serve("canary", reloader, zone)
 
 

@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from fivenines.commands.check_results import FAILS
+from fivenines.commands.check_results import FAILS, SETUP
 from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.options_operators import operator_name
 from fivenines.commands.preflight import PreflightResults, run_preflight
@@ -28,7 +28,7 @@ AskOption = Annotated[
     bool,
     typer.Option(
         "--ask",
-        help="Also test each check, DynamoDB endpoint and service's counters once, and send a test page to each destination. This alerts the people on call.",
+        help="Also test each address of each check, DynamoDB endpoint and service's counters once, and send a test page to each destination. This alerts the people on call.",
     ),
 ]
 FilesOption = Annotated[
@@ -78,9 +78,10 @@ def check(
             typer.echo("It changes none of the defaults.")
         if asks:
             typer.echo("\n".join(_align_columns(results.rows())) or "There are no checks or destinations to test.")
-    if any(row[0] == FAILS for row in results.rows()):
+    labels = {row[0] for row in results.rows()}
+    if FAILS in labels:
         raise typer.Exit(FINDING)
-    if problems:
+    if problems or SETUP in labels:
         raise typer.Exit(USAGE)
 
 

@@ -19,7 +19,7 @@ from rich.console import Console
 from rich.live import Live
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
-from fivenines.commands.options import load_config_or_exit, print_warnings
+from fivenines.commands.options import load_config_or_exit, print_warnings, require_runnable_checks
 from fivenines.commands.region_status import render_regions
 from fivenines.commands.status import render_screen
 from fivenines.config import Config
@@ -43,6 +43,7 @@ def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
 
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings(config.origin.warnings)
+    require_runnable_checks(config)
     return Reloader(config, path, amend, print_progress)
 
 

@@ -12,7 +12,9 @@ import typer
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
+from fivenines.embedded.config_files import check_problems
 from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
+from fivenines_core.io.validation_errors import format_error_list
 
 ConfigOption = Annotated[
     Path | None,
@@ -65,6 +67,12 @@ def print_warnings(warnings: Iterable[str]) -> None:
     """Print warnings about the configuration on standard error."""
     for warning in warnings:
         typer.echo(f"warning: {warning}", err=True)
+
+
+def require_runnable_checks(config: Config) -> None:
+    """Exit with status 2 if a check lacks a file, a library or a permission on this machine."""
+    if problems := format_error_list(check_problems(config)):
+        fail(problems)
 
 
 def first_cause(error: BaseException) -> BaseException:

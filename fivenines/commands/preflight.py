@@ -13,7 +13,7 @@ from fivenines.commands import check_results
 from fivenines.commands.check_counters import CounterCheckResult, check_counters
 from fivenines.commands.check_results import FAILS, OK
 from fivenines.commands.check_table import TableCheckResult, check_tables
-from fivenines.commands.probe_once import run_checks
+from fivenines.commands.probe_once import run_configured_checks
 from fivenines.commands.send_test_page import PageDeliveryResult, send_test_pages
 from fivenines.config import Config
 
@@ -29,7 +29,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
         return [
-            *map(check_results.format_row, self.checks),
+            *(row for result in self.checks for row in check_results.format_rows(result)),
             *(
                 (_status_label(result.error), result.endpoint, f"table {result.table}", result.error or "active")
                 for result in self.tables
@@ -77,7 +77,7 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
     Raise RuntimeError if a destination needs a Python package that is not installed.
     """
     checks, tables, counters = await asyncio.gather(
-        run_checks(config.canary.checks, config.canary), check_tables(config.canary), check_counters(config.collector)
+        run_configured_checks(config), check_tables(config.canary), check_counters(config.collector)
     )
     return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by))
 

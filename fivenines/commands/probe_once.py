@@ -4,70 +4,83 @@
 """
 
 import asyncio
+import contextlib
 from collections.abc import Iterable
 from time import monotonic
 
-from canary.client.classify import Verdict, failed
+import msgspec
+
+from canary.client.classify import SUCCESS
 from canary.client.faults import Component
 from canary.client.network import Network
 from canary.client.path import PathMap
+from canary.client.probe import HostTools, Probe
 from canary.client.resolver import Resolver
-from canary.client.tls import tls_context
-from canary.client.trace import Trace
-from canary.config import CanaryConfig
-from canary.kinds.http import HttpCheck
-from canary.kinds.registry import AnyCheck
-from canary.kinds.runner import CheckRunner
-from canary.kinds.tls import TlsCheck
-from canary.schedule.plan import Host
-from canary.web.urls import parse_target
+from canary.client.trace import AttemptFailed, Trace
+from canary.config import CanaryConfig, EndpointConfig
+from canary.config.checks import AddressedCheck
+from canary.config.names import format_address
+from canary.kinds.kind import Kind
 from fivenines.commands.check_results import CheckResult
-from fivenines_core.wire.observation import Phase
+from fivenines.commands.remedies import Written
+from fivenines.config import Config
+from fivenines.config.check_locations import check_locations
+from fivenines.embedded.config_files import setup_problem
+from fivenines_core.io.validation_errors import locate
 
-LOCAL_HOST = Host("fivenines", "here", 0)
-
-
-async def run_checks(checks: Iterable[AnyCheck], canary: CanaryConfig) -> list[CheckResult]:
-    """Run each check once, concurrently, with the canaries' deadlines and resolvers; failures are in the results."""
-    prepared = [
-        (check, _setup_failure(check)) for check in checks
-    ]  # up front: loading blocks, and would delay running attempts
-    return await asyncio.gather(*(_run_check(check, canary, setup_failure) for check, setup_failure in prepared))
+HOST, LOCATION = "fivenines", "here"
+MAX_CONCURRENT_PROBES = 64
+"""More could use up this process's files, or delay each other past their timeouts."""
 
 
-def _setup_failure(check: AnyCheck) -> Verdict | None:
-    """Return a failed verdict if the check's CA file or Python function cannot be loaded on this machine."""
-    ca_file = getattr(check, "ca_file", None)
-    try:
-        tls_context(str(ca_file) if ca_file else None)
-        check.prepare()
-    except OSError as error:
-        return failed("certificate_unknown_ca", Phase.TLS, f"{ca_file}: {error.strerror}")
-    except ValueError as error:
-        return failed("check_raised", Phase.SEMANTIC, str(error))
-    return None
+async def run_configured_checks(config: Config) -> list[CheckResult]:
+    """Run all checks of a loaded file, with remedies in the terms of that file."""
+    tree, written = config.origin.tree, {}
+    for check, location in zip(config.canary.checks, check_locations(tree), strict=False):
+        node = locate(location, tree)[1]
+        written[check.name] = Written(node.value if isinstance(node.value, dict) else (), location[0] == "services")
+    results = await run_checks(config.canary.checks, config.canary)
+    return [msgspec.structs.replace(result, written=written.get(result.check.name, Written())) for result in results]
 
 
-async def _run_check(check: AnyCheck, canary: CanaryConfig, setup_failure: Verdict | None) -> CheckResult:
-    if setup_failure is not None:
-        return CheckResult(check, Trace(), setup_failure)
-    trace, verdict = await _attempt(check, canary)
-    certificate_trace = trace
-    if isinstance(check, HttpCheck) and trace.tls_ms is not None:  # HTTPS: also look up the certificate's expiry
-        address = parse_target(check.url)
-        certificate = TlsCheck(
-            kind="tls", name=check.name, host=address.host, port=address.port, ca_file=check.ca_file, min_days=0
-        )
-        certificate_trace, _ = await _attempt(certificate, canary)
-    return CheckResult(check, trace, trace.warning or verdict, certificate_trace.certificate_days)
+async def run_checks(checks: Iterable[Kind], canary: CanaryConfig) -> list[CheckResult]:
+    """Probe each address of each check once, with the canaries' timeouts and resolvers; failures are in the results."""
+    prepared = [(check, setup_problem(check)) for check in checks]  # up front: loading blocks, and would delay probes
+    slots = asyncio.Semaphore(MAX_CONCURRENT_PROBES)
+    by_check = await asyncio.gather(*(_run_check(check, problem, canary, slots) for check, problem in prepared))
+    return [result for results in by_check for result in results]
 
 
-async def _attempt(check: AnyCheck, canary: CanaryConfig) -> tuple[Trace, Verdict]:
-    network = Network(Component(LOCAL_HOST.name, LOCAL_HOST.zone, "canary"), {}, PathMap(canary))
-    resolver = Resolver(canary.resolver, canary.domain_resolvers)
-    runner = CheckRunner((check,), LOCAL_HOST, network, resolver)
-    try:
-        return await runner.run(check, 0, monotonic() + (check.deadline_seconds or canary.deadline_seconds))
-    finally:
-        runner.close()
-        resolver.close()
+async def _run_check(check: Kind, problem: str, canary: CanaryConfig, slots: asyncio.Semaphore) -> list[CheckResult]:
+    if problem:
+        return [CheckResult(check, Trace(), SUCCESS, setup_problem=problem)]
+    timeout = check.deadline_seconds or canary.deadline_seconds
+    network = Network(Component(HOST, LOCATION, "canary"), {}, PathMap(canary))
+    with (
+        contextlib.closing(Resolver(canary.resolver, canary.domain_resolvers)) as resolver,
+        contextlib.closing(HostTools(HOST, LOCATION, network, resolver)) as tools,
+    ):
+
+        async def probe(turn: int, address: str | None) -> CheckResult:
+            async with slots:
+                trace = await check.attempt(Probe(tools, turn, monotonic() + timeout, address))
+            return CheckResult(check, trace, trace.verdict or SUCCESS, address and (trace.address or address))
+
+        async with slots:
+            turns = list(enumerate(await _addresses(check, tools, timeout)))
+        if check.may_write:  # one run could undo what another has written
+            return [await probe(*turn) for turn in turns]
+        return await asyncio.gather(*(probe(*turn) for turn in turns))
+
+
+async def _addresses(check: Kind, tools: HostTools, seconds: float) -> list[str | None]:
+    """Return the addresses that a canary probes in rotation, or ``[None]`` if the target itself names the only one."""
+    if not isinstance(check, AddressedCheck):
+        return [None]
+    host, port = check.host_and_port
+    endpoint = EndpointConfig(name=check.name, host=host, port=port, addresses=check.addresses)
+    with contextlib.suppress(AttemptFailed, OSError):  # the probe will report it
+        addresses = await asyncio.wait_for(tools.dialer.resolve(endpoint, check, Trace()), seconds)
+        if check.addresses or len(addresses) > 1:
+            return [format_address(*address) for address in addresses]
+    return [None]

@@ -1,17 +1,41 @@
 """Suggest a remedy to someone who is trying out a check, when either the service or the check may be wrong (pure)."""
 
+import re
+from collections.abc import Container
+from typing import NamedTuple
+
 from canary.client.trace import Trace
+from fivenines_core.io.validation_errors import written_key
 from fivenines_core.model.reasons import REASONS, step_of
 
 REDIRECTS = (301, 302, 303, 307, 308)
 SETTINGS_BY_STATUS = {401: "headers", 403: "headers", 404: "the path"}
+_SHORT_AND_FULL = re.compile(r"(\w+) \((\w+)\)")
 
 
-def suggest_remedy(reason: str, trace: Trace) -> str:
+class Written(NamedTuple):
+    """How a check is written: with which ``keys``, and whether under ``services`` or in ``canary.checks``."""
+
+    keys: Container[str] = ()
+    is_shorthand: bool = True
+
+    def name_of(self, setting: str) -> str:
+        """Return the user's own key for a setting that is given as ``within (deadline_seconds)``."""
+        return _SHORT_AND_FULL.sub(
+            lambda names: written_key(names[2], self.keys) or names[1 if self.is_shorthand else 2], setting
+        )
+
+
+def redirect_of(trace: Trace) -> str | None:
+    """Return the address that the response redirects to, if it does."""
+    return trace.headers.get("location") if trace.status in REDIRECTS else None
+
+
+def suggest_remedy(reason: str, trace: Trace, written: Written) -> str:
     """Return the reason's first step, and the setting to correct if the service is right."""
     step, setting = step_of(reason, trace.status), REASONS[reason].setting
     if reason == "unexpected_status" and trace.status is not None:
-        if trace.status in REDIRECTS and "location" in trace.headers:
-            return f"It redirects to {trace.headers['location']}: watch that address."
+        if location := redirect_of(trace):
+            return f"It redirects to {location}: watch that address, or add follow: true."
         setting = "" if trace.status >= 500 else SETTINGS_BY_STATUS.get(trace.status, setting)
-    return f"{step[0].upper()}{step[1:]}{f'; or correct {setting}' if setting else ''}."
+    return f"{step[0].upper()}{step[1:]}{f'; or correct {written.name_of(setting)}' if setting else ''}."

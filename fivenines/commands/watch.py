@@ -6,27 +6,20 @@ from typing import Annotated, Any
 
 import typer
 
-from canary.kinds.http import HttpCheck
-from canary.web.urls import parse_target
+from canary.kinds.kind import Kind
 from fivenines.commands.check_results import CheckResult, format_steps
 from fivenines.commands.options import FINDING, fail, load_config_or_exit
-from fivenines.commands.probe_once import run_checks
 from fivenines.commands.progress import spinner
 from fivenines.commands.up import up
+from fivenines.commands.watch_targets import TIMEOUT, Target, configured_timeout, try_urls
 from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_to_config
-from fivenines.config.defaults import Defaults
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
-from fivenines.config.typed_url import candidate_urls, service_name_from_url
+from fivenines.config.typed_url import holds_password
 from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
-
-SCHEME_INDEPENDENT_REASONS = ("dns_", "certificate_")
-"""Prefixes of failure reasons that switching between https and http would not fix."""
-TIMEOUT = "10s"
-"""The timeout of new checks, unless the file sets one. Healthy sites often exceed the built-in 2 s, but rarely this."""
 
 NotifyOption = Annotated[
     list[str] | None,
@@ -51,7 +44,13 @@ ObjectiveOption = Annotated[
 
 
 def watch(
-    urls: Annotated[list[str], typer.Argument(metavar="URL", help="URLs that show whether the service works.")],
+    urls: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="URL",
+            help="URLs that show whether the service works: https://, tcp://, icmp://, postgres:// and so on.",
+        ),
+    ],
     name: Annotated[str | None, typer.Option("--name", help="The service's name. Default: the host name.")] = None,
     notify: NotifyOption = None,
     page_after: PageAfterOption = None,
@@ -73,8 +72,8 @@ def watch(
 ) -> None:
     """Add URLs to fivenines.yaml and start monitoring them.
 
-    Each URL is requested once first, and the result is shown. If a URL fails, nothing is written and the exit status is
-    1. Ctrl-C stops the monitoring.
+    Each URL is probed once first, and the result is shown. If a URL fails, nothing is written and the exit status is
+    1. A redirect is followed. A URL may hold ${NAME}, in single quotes. Ctrl-C stops the monitoring.
 
     Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
     """
@@ -84,17 +83,20 @@ def watch(
         notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
         options = _parse_service_options(page_after, objective)
         with spinner("waiting for the first responses"):
-            results = asyncio.run(_probe_urls(urls, name, loaded))
+            targets = asyncio.run(try_urls(urls, name, loaded))
     except ValueError as error:
         fail(f"fivenines watch: {without_secrets(str(error), anywhere=True)}")
-    for result in results:
-        typer.echo("\n".join(format_steps(result)))
-        if version_header and result.trace.status:
-            typer.echo(_describe_version(result, version_header))
-    if not anyway and not all(result.passed for result in results):
+    for target in targets:
+        _print_target(target, version_header)
+    if not anyway and not all(target.result.passed for target in targets):
         fail("Nothing is written. Fix the URL, or add --anyway to monitor it as it is.", FINDING)
-    checks, services = _new_checks(results, name, loaded, version_header)
-    _update_config_file(config, checks, notify_entries, _service_settings(services, checks, options, loaded))
+    checks, services = _new_checks(targets, loaded, version_header)
+    settings = _service_settings(services, checks, options, loaded)
+    _refuse_included_services([*checks, *filter(settings.get, settings)], loaded, config)
+    has_password = any(holds_password(target.url) for target in targets)
+    _update_config_file(config, checks, notify_entries, settings, is_private=has_password)
+    if has_password:
+        typer.echo(f"{config} holds a password. To keep it out, write ${{NAME}} in its place and set that variable.")
     if start:
         up(config)
 
@@ -111,12 +113,6 @@ def _parse_service_options(page_after: str | None, objective: str | None) -> dic
     return settings
 
 
-def _configured_timeout(config: Config, service: str) -> float | None:
-    """Return the timeout that the file sets for a new check of ``service``, if any."""
-    within = config.services.get(service, Defaults()).within or config.defaults.within
-    return within or (config.canary.deadline_seconds if "deadline_seconds" in config.canary.model_fields_set else None)
-
-
 def _service_settings(
     services: list[str], checks: dict[str, list[Check]], options: dict[str, str], config: Config
 ) -> ServiceSettings:
@@ -126,10 +122,21 @@ def _service_settings(
         if service in config.services:
             settings[service] = options
         elif service in checks:
-            settings[service] = options | ({} if _configured_timeout(config, service) else {"within": TIMEOUT})
+            settings[service] = options | ({} if configured_timeout(config, service) else {"within": TIMEOUT})
         elif options:
             fail(f"Nothing is written: {service} is in canary.checks. Use cfa.alerts and cfa.objectives for it.")
     return settings
+
+
+def _print_target(target: Target, version_header: str | None) -> None:
+    result = target.result
+    if target.redirect and not result.passed:
+        typer.echo("\n".join([*format_steps(target.redirect), "With follow: true:"]))
+    typer.echo("\n".join(format_steps(result)))
+    if target.redirect and result.passed:
+        typer.echo("  It redirects, so its check gets follow: true. Make sure that it does not end at a login page.")
+    if version_header and result.trace.status:
+        typer.echo(_describe_version(result, version_header))
 
 
 def _describe_version(result: CheckResult, header: str) -> str:
@@ -137,30 +144,6 @@ def _describe_version(result: CheckResult, header: str) -> str:
     if version := version_text(header_text(headers.get(header.strip(": ").lower(), ""))):
         return f"  version {version}"
     return f"  no version: the response has no header {header}, only {', '.join(sorted(headers))}"
-
-
-async def _probe_urls(urls: list[str], name: str | None, config: Config) -> list[CheckResult]:
-    return await asyncio.gather(*(_probe_candidates(candidate_urls(typed), name, config) for typed in urls))
-
-
-async def _probe_candidates(urls: tuple[str, ...], name: str | None, config: Config) -> CheckResult:
-    """Return the result of the first URL at which a web server responds, or else that of the first URL."""
-    results = []
-    for url in urls:
-        service = name or service_name_from_url(url)
-        check = HttpCheck(
-            kind="http",
-            name=service_name_from_url(url),
-            url=url,
-            deadline_seconds=_configured_timeout(config, service) or parse_seconds(TIMEOUT),
-            ca_file=config.services.get(service, Defaults()).ca_file or config.defaults.ca_file,
-        )
-        results += await run_checks([check], config.canary)
-        if results[-1].trace.status is not None:
-            return results[-1]
-        if results[-1].verdict.reason.startswith(SCHEME_INDEPENDENT_REASONS):
-            break
-    return results[0]
 
 
 def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
@@ -181,37 +164,48 @@ def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
 
 
 def _new_checks(
-    results: list[CheckResult], name: str | None, config: Config, version_header: str | None
+    targets: list[Target], config: Config, version_header: str | None
 ) -> tuple[dict[str, list[Check]], list[str]]:
     """Return checks for the URLs that are not monitored yet, by service name, and the services of all the URLs."""
-    known = {
-        parse_target(configured_check.url): configured_check
-        for configured_check in config.canary.checks
-        if isinstance(configured_check, HttpCheck) and configured_check.method == "GET"
-    }
+    known: list[tuple[str, Kind]] = [(check.service or check.name, check) for check in config.canary.checks]
     by_service: dict[str, list[Check]] = {}
     services = []
-    for check in (result.check for result in results):
-        assert isinstance(check, HttpCheck)
-        existing = known.setdefault(parse_target(check.url), check)
-        if existing is check:
-            service = name or check.name
-            known[parse_target(check.url)] = check.model_copy(update={"service": service})
-            extras = {"version_header": version_header} if version_header else {}
-            if service in config.services and not _configured_timeout(config, service):
+    for target in targets:
+        check = target.result.check
+        service, existing = next((entry for entry in known if target.is_probed_by(entry[1])), (target.service, None))
+        if existing is None:
+            known.append((service, check))
+            extras: dict[str, Any] = {"follow": True} if target.redirect else {}
+            if version_header and hasattr(check, "version_header"):
+                extras["version_header"] = version_header
+            if service in config.services and not configured_timeout(config, service):
                 extras["within"] = TIMEOUT  # on the service, it would change the checks that are there already
-            by_service.setdefault(service, []).append({"get": check.url, **extras} if extras else check.url)
+            key = "get" if target.url.startswith("http") else "url"
+            by_service.setdefault(service, []).append({key: target.url, **extras} if extras else target.url)
         else:
-            service = existing.service or existing.name
-            typer.echo(f"{without_secrets(check.url)} is already monitored, as {service}.")
-            if version_header and not existing.version_header:
+            typer.echo(f"{check.target} is already monitored, as {service}.")
+            if target.redirect and not getattr(existing, "follow", None):
+                typer.echo("To follow its redirect, add follow: true to its check.")
+            if version_header and not getattr(existing, "version_header", True):
                 typer.echo(f"To read its version, write its check as {{get: URL, version_header: {version_header}}}.")
         services.append(service)
     return by_service, services
 
 
+def _refuse_included_services(services: list[str], config: Config, path: Path) -> None:
+    for service in services:
+        node = config.origin.tree.get("services", service)
+        if node and node.file != str(path):
+            fail(f"Nothing is written: {service} is defined in {node.file}. Edit that file, or choose another --name.")
+
+
 def _update_config_file(
-    path: Path, services: dict[str, list[Check]], notify: list[dict[str, Any]], settings: ServiceSettings
+    path: Path,
+    services: dict[str, list[Check]],
+    notify: list[dict[str, Any]],
+    settings: ServiceSettings,
+    *,
+    is_private: bool,
 ) -> None:
     """Add the services and notification entries to the file, provided that the result is a valid configuration."""
     try:
@@ -220,12 +214,15 @@ def _update_config_file(
         parse(result, str(path), FOR_COMMANDS)
     except NotEditable as error:
         lines = add_to_config("", services, notify, settings)
-        fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{lines}")
+        shown = without_secrets(lines) if is_private else lines
+        fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{shown}")
     except ConfigError as error:
         fail(f"Nothing is written, because this would be wrong:\n{error}")
     if result == text:
         return
     try:
+        if is_private and not path.exists():
+            path.touch(mode=0o600)
         path.write_bytes(result.encode())
     except OSError as error:
         fail(f"{path}: {error.strerror}. Name another file with --config")

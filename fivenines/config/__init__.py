@@ -18,7 +18,9 @@ from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from dashboards.config import ConsoleConfig, GrafanaConfig
+from fivenines.config.check_locations import check_locations
 from fivenines.config.doubts import doubts
+from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
@@ -27,6 +29,7 @@ from fivenines.config.source import DEFAULT_STATE_DIR, Source
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list
+from fivenines_core.io.yaml_tree import KeyPath
 from fivenines_core.io.yaml_values import shape_of, with_units
 from fivenines_core.model.subject import owner_of
 
@@ -147,9 +150,19 @@ def _validate(source: Source) -> Config:
         try:
             return Config.model_validate_json(json.dumps(expand_shorthand(source.values(shape)), default=str))
         except ValidationError as error:
-            if not source.try_other_stand_ins(problem["loc"] for problem in error.errors()):
-                lines = explain_errors(error.errors(), source.tree, shape).splitlines()
+            checks = check_locations(source.tree)
+            errors = [problem | {"loc": _as_written(problem["loc"], checks)} for problem in error.errors()]
+            if not source.try_other_stand_ins(problem["loc"] for problem in errors):
+                lines = explain_errors(errors, source.tree, shape).splitlines()
                 raise ConfigError("\n".join(source.problems or lines)) from None  # pydantic's message shows every value
+
+
+def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
+    """Move a location within a check that was derived from ``services`` to where that check is written."""
+    match location:
+        case ("canary", "checks", int(index), *keys) if index < len(checks):
+            return (*checks[index], *keys)
+    return location
 
 
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
@@ -186,5 +199,5 @@ def _error(location: tuple[str, ...], message: str) -> dict[str, Any]:
 
 def json_schema() -> dict[str, Any]:
     """Return the JSON Schema of ``fivenines.yaml``, generated from the models."""
-    schema = with_units(Config.model_json_schema())
+    schema = with_variables(with_units(with_shorthand(Config.model_json_schema())))
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", "title": "fivenines.yaml", **schema}

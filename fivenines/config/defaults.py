@@ -3,8 +3,10 @@
 from pathlib import Path
 from typing import Annotated, Any
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import BeforeValidator, Field
 
+from canary.config.connection import ProxySettings
+from canary.web.request import Follow
 from cfa.config.alerts import Line, Link
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
@@ -31,10 +33,8 @@ _PositiveSeconds = Annotated[float, BeforeValidator(_parse_positive_seconds, jso
 _Reminder = Annotated[float, BeforeValidator(_parse_reminder, json_schema_input_type=str | float | bool)]
 
 
-class Defaults(BaseModel):
+class Defaults(ProxySettings):
     """Settings for all services. A service's own setting takes precedence, and a check's own over both."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     objective: Objective | None = Field(
         None, description="The availability target, such as 99.9 % or 0.999. Defaults to cfa.objectives.default."
@@ -54,6 +54,14 @@ class Defaults(BaseModel):
         True,
         description="If true, a failed check carries the start of the response and a few of its headers, without "
         "secrets. Turn it off if responses may hold personal data.",
+    )
+    follow: Follow | None = Field(
+        None,
+        description="Follow redirects in HTTP checks: true, or their maximum number. By default, a redirect fails.",
+    )
+    verify: bool = Field(True, description="If false, checks accept any certificate.")
+    min_days: float | None = Field(
+        None, ge=0, description="A ticket is opened when a certificate expires in fewer than this many days."
     )
     page_after: _Seconds | None = Field(
         None,

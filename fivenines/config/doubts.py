@@ -3,9 +3,10 @@
 import re
 from collections.abc import Iterator
 
+from canary.web.shorthand import is_quoted_status
 from cfa.config import CfaConfig
 from fivenines.config.variables import is_literal
-from fivenines_core.io.validation_errors import locate
+from fivenines_core.io.validation_errors import locate, written_key
 from fivenines_core.io.yaml_tree import KeyPath, Node
 
 MAX_BARE_TIMEOUT_SECONDS = 120
@@ -29,12 +30,23 @@ def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
     for path, leaf in tree.leaves():
         if path[0] in ("services", "defaults") and not _is_free_text(path) and (doubt := _doubt(path[-1], leaf)):
             yield leaf.message(path, doubt)
+        if [key for key in path[2:] if isinstance(key, str)][-1:] == ["expect"] and _is_quoted_status(tree, path, leaf):
+            yield leaf.message(path, "this is read as a status; remove the quotes, or for a text write expect_body")
     yield from _unreachable_latency_limits(tree, cfa)
 
 
 def _is_written_secret(path: KeyPath, leaf: Node) -> bool:
     is_destination = "notify" in path and not {"slack", "apprise"}.isdisjoint(path[path.index("notify") :])
-    return is_destination and "://" in leaf.text() and leaf.filled is None
+    return is_destination and "://" in leaf.text() and leaf.filled is None and path[-1] != "url_file"
+
+
+def _is_quoted_status(tree: Node, path: KeyPath, leaf: Node) -> bool:
+    if leaf.plain or leaf.filled or not is_quoted_status(leaf.text()):
+        return False
+    check = locate(path[: -1 if path[-1] == "expect" else -2], tree)[1].mapping()
+    url = written_key("url", check)
+    is_http = url is not None and str(check[url].value).startswith(("http", "/"))
+    return is_http and check.keys().isdisjoint(("status", "expect_status"))
 
 
 def _is_free_text(path: KeyPath) -> bool:

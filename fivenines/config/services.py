@@ -24,11 +24,13 @@ from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
-from fivenines.config.short_checks import TARGET_KEYS, UNNAMED, Asked, expand_check
+from fivenines.config.short_checks import CHECK_KEYS, UNNAMED, ShortCheck, expand_check
 from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-_CHECK_SETTINGS = ("every", "within", "ca_file", "excerpt", "page_after", "quorum")
+_OPTIONS = ("excerpt", "follow", "ip", "proxy", "verify", "min_days")
+"""Settings that have the same name in a check. The nearest one that is written wins, even if it is false or null."""
+_CHECK_SETTINGS = ("every", "within", "ca_file", *_OPTIONS, "page_after", "quorum")
 GLOBAL_OBJECTIVE = 0.99999
 """The availability that the DynamoDB SLA promises for global tables."""
 
@@ -44,7 +46,7 @@ def _expand_service(value: Any) -> Any:
         raise ValueError("a service is a URL, or has checks: {objective: 99.9 %, checks: [URL, …]}, or {dynamodb: URL}")
     if not isinstance(value, dict):
         return {"checks": value}
-    if "checks" in value or value.keys().isdisjoint(TARGET_KEYS):
+    if "checks" in value or value.keys().isdisjoint(CHECK_KEYS):
         return value
     check = {key: value[key] for key in value if key not in Service.model_fields or key == "url"}
     if check.keys() == {"url"}:
@@ -75,7 +77,7 @@ _Zones = Annotated[
     AfterValidator(require_unique_addresses),
     BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
 ]
-_CheckInput = str | Asked | AnyCheck
+_CheckInput = str | ShortCheck | AnyCheck
 _Check = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=_CheckInput)]
 _Checks = Annotated[
     tuple[_Check, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=_CheckInput | list[_CheckInput])
@@ -197,7 +199,7 @@ class Service(Defaults):
 
 
 _Service = Annotated[
-    Service, BeforeValidator(_expand_service, json_schema_input_type=str | list[_CheckInput] | Service)
+    Service, BeforeValidator(_expand_service, json_schema_input_type=_CheckInput | list[_CheckInput] | Service)
 ]
 Services = Annotated[
     dict[Annotated[str, AfterValidator(_validate_service_name)], _Service], BeforeValidator(_require_mapping)
@@ -218,7 +220,7 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
             checks.append(
                 check.model_dump(mode="json")
                 | {"name": name, "service": service}
-                | _inherited_settings(check, definition, defaults)
+                | inherited_settings(check, definition, defaults)
             )
     probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
     table_objectives = {
@@ -241,7 +243,7 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     }
 
 
-def _inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -> dict[str, Any]:
+def inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -> dict[str, Any]:
     """Return the settings that a check takes from its service or from ``defaults``, unless it sets them itself."""
     shared = {
         "cadence_seconds": service.every or defaults.every,
@@ -251,8 +253,11 @@ def _inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -
         "version_header": service.version_header,
     }
     inherited = {key: value for key, value in shared.items() if not getattr(check, key, True)}
-    if "excerpt" in type(check).model_fields.keys() - check.model_fields_set:
-        inherited["excerpt"] = (service if "excerpt" in service.model_fields_set else defaults).excerpt
+    for key in (type(check).model_fields.keys() - check.model_fields_set).intersection(_OPTIONS):
+        if source := next((source for source in (service, defaults) if key in source.model_fields_set), None):
+            inherited[key] = getattr(source, key)
+            if key == "proxy":
+                inherited["proxy_password_file"] = source.proxy_password_file
     return inherited
 
 

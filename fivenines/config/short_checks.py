@@ -1,9 +1,10 @@
 """Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks``.
 
 A check is a probe that is repeated at an interval. For example, ``tcp://db:5432`` becomes ``{kind: tcp, host: db, port:
-5432}``. The class :class:`Asked` describes the shorthand in the JSON Schema.
+5432}``. The class :class:`ShortCheck` describes the shorthand in the JSON Schema.
 """
 
+import re
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
@@ -16,24 +17,30 @@ UNNAMED = "unnamed"
 
 TARGET_KEYS = ("url", *(key for kind in KINDS.values() for key in kind.keys))
 """The keys that say what a check probes."""
+CHECK_KEYS = (*TARGET_KEYS, "kind")
+"""With one of these keys, a service is itself a check."""
 
 
-class Asked(BaseModel):
+class ShortCheck(BaseModel):
     """A check in shorthand. Any canary.checks setting for its kind may be added."""
 
     model_config = ConfigDict(extra="allow")
 
     url: str | None = Field(
-        None, description="The target to check: an http:// or https:// URL, tcp://HOST:PORT, tls://HOST or dns://NAME."
+        None, description=f"The target to check: {', '.join(kind.example for kind in KINDS.values() if kind.schemes)}."
     )
     get: str | None = Field(
         None,
-        description="The URL to request with GET. For a different method, use post, put, patch or delete as the key.",
+        description="The URL to request with GET. For a different method, use its name as the key, such as post.",
     )
+    head: str | None = None
     post: str | None = None
     put: str | None = None
     patch: str | None = None
     delete: str | None = None
+    status: JsonValue = Field(
+        None, description='The HTTP statuses that count as success, such as [2xx, 401] or "< 400".'
+    )
     json_body: JsonValue = Field(None, alias="json", description="The request's body, which is sent as JSON.")
     expect: JsonValue = Field(
         None,
@@ -58,5 +65,15 @@ def expand_check(value: Any) -> dict[str, Any]:
     check: dict[str, Any] = {"name": UNNAMED, **value}
     for shorthand, setting in (("every", "cadence_seconds"), ("within", "deadline_seconds")):
         if shorthand in check:
-            check[setting] = parse_seconds(check.pop(shorthand))
+            check[setting] = _seconds_or_text(check.pop(shorthand))
     return check if "kind" in check else expand_shorthand(check)
+
+
+def _seconds_or_text(value: Any) -> Any:
+    """Parse a duration. Words are left to the check's validation, whose error names the key and its line."""
+    try:
+        return parse_seconds(value)
+    except ValueError:
+        if isinstance(value, str) and not re.fullmatch(r"(?i)[\d\s.+_e-]*|\s*[+-]?(inf(inity)?|nan)\s*", value):
+            return value
+        raise

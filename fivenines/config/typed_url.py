@@ -1,12 +1,16 @@
-"""Normalize an address typed for ``fivenines watch`` into URLs (pure).
+"""Normalize an address typed for ``fivenines watch`` into URLs (shell).
 
 The address may lack a scheme, or contain capitals, non-ASCII letters or surrounding spaces.
 """
 
 import ipaddress
+import os
 import re
+from urllib.parse import urlsplit
 
 from yarl import URL
+
+from canary.kinds.registry import expand_shorthand
 
 _SCHEME = re.compile(r"([a-z][a-z0-9+.-]*)://", re.IGNORECASE)
 
@@ -18,10 +22,12 @@ def candidate_urls(typed: str) -> tuple[str, ...]:
     """
     text = typed.strip()
     scheme_match = _SCHEME.match(text)
-    if scheme_match and scheme_match[1].lower() not in ("http", "https"):
-        raise ValueError(
-            f"{text}: only http:// and https:// URLs are accepted here; see docs/guide/services.md for other checks"
-        )
+    if "${" in text:  # it is written to the file as it is
+        return (text if scheme_match or _SCHEME.match(os.path.expandvars(text)) else f"https://{text}",)
+    if scheme_match and (scheme := scheme_match[1].lower()) not in ("http", "https"):
+        url_text = scheme + text[len(scheme) :]
+        expand_shorthand({"url": url_text})  # raises if no kind of check accepts it
+        return (url_text,)
     rest = text[scheme_match.end() :] if scheme_match else text
     try:
         url = URL(f"https://{rest}")
@@ -40,8 +46,13 @@ def candidate_urls(typed: str) -> tuple[str, ...]:
 
 def service_name_from_url(url: str) -> str:
     """Return the default service name for a URL: its host without ``www.``."""
-    host = (URL(url).raw_host or "").removeprefix("www.")
+    host = (urlsplit(os.path.expandvars(url)).hostname or "").removeprefix("www.")
     return re.sub(r"[^a-z0-9._-]+", "-", host).strip("-._")[:64] or "localhost"
+
+
+def holds_password(url: str) -> bool:
+    """Return True if the URL has a password that is not a variable."""
+    return bool(re.match(r"\w+://[^:/]*:(?!\$\{)[^/]+@", url))
 
 
 def _is_localhost_or_ip(host: str) -> bool:

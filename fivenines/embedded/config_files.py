@@ -1,4 +1,4 @@
-"""Check the files, addresses, regular expressions and Python probes that a configuration names (shell).
+"""Check the files, addresses, regular expressions and libraries that a configuration needs (shell).
 
 ``fivenines config check`` and reloads run these checks. They use no network.
 """
@@ -11,18 +11,22 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel
 
-from canary.kinds.python import PythonCheck
+from canary.kinds.kind import Kind
+from cfa.delivery.destinations.by_apprise import MissingPackage, import_apprise
 from fivenines.config import Config
+from fivenines.config.check_locations import check_locations
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import is_stand_in
 from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
 from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_tree import Node
 from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.masking import without_secrets
 
 SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir", "include"))
 _URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
-_MAY_BE_PATHS = ("collector.history.", "cfa.destinations.")
+_MAY_BE_PATHS = ("collector.history.", "cfa.destinations.", "canary.checks.")
 _MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"}
 
 
@@ -31,6 +35,32 @@ def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
 
     Files that the settings name are read only for the sections in ``files_of``.
     """
+    problems = list(_setting_problems(config, files_of))
+    yield from (problem for _, problem in problems)
+    if "canary" in files_of:
+        yield from check_problems(config, skip={".".join(key.split(".")[:3]) for key, _ in problems})
+
+
+def check_problems(config: Config, skip: Collection[str] = ()) -> Iterator[str]:
+    """Yield a line for each check that this machine cannot run, unless ``skip`` has it as ``canary.checks.0``."""
+    tree = config.origin.tree
+    for index, (check, location) in enumerate(zip(config.canary.checks, check_locations(tree), strict=False)):
+        if f"canary.checks.{index}" not in skip and (problem := setup_problem(check)):
+            path, node, line = locate(location, tree)
+            yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"
+
+
+def setup_problem(check: Kind) -> str:
+    """Return the file, library or permission that the check lacks here, with the remedy; empty if it can run."""
+    try:
+        check.prepare()
+    except (OSError, ValueError) as error:
+        return without_secrets(str(error))
+    return ""
+
+
+def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the full key and the message of each setting that is malformed or names an unusable file."""
     lines_by_value: dict[Path, dict[str, Node]] = {}
     for keys, leaf in config.origin.tree.leaves():
         lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf
@@ -48,13 +78,13 @@ def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
                     error.file,
                     f"{error.file} {error.problem}",
                 )
-            except (OSError, ValueError) as error:
+            except (MissingPackage, OSError, ValueError) as error:
                 problem = str(error)
             else:
                 continue
             lines = lines_by_value.get(Path(bad_value), {key: config.origin.tree})
             key = key if key in lines else next(iter(lines))  # it may be written under services or notify
-            yield f"{lines[key].file}:{lines[key].line}: {key}: {problem}"
+            yield setting_key, without_secrets(f"{lines[key].file}:{lines[key].line}: {key}: {problem}")
 
 
 def _walk_settings(model: BaseModel, prefix: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
@@ -103,9 +133,9 @@ def _is_url(text: str) -> bool:
 
 
 def _check_local_file(model: BaseModel, name: str, value: str | Path) -> None:
-    """Load a file or Python probe the way its component will; raise OSError or ValueError if that fails."""
-    if isinstance(model, PythonCheck) and name == "probe":
-        model.prepare()
+    """Load a file or library the way its component will; raise MissingPackage, OSError or ValueError if that fails."""
+    if name == "kind" and value == "apprise":
+        import_apprise()
     if not isinstance(value, Path) or not name.endswith(("_file", "_files")):
         return
     if re.match(r"\w\w+:/", str(value)):

@@ -45,7 +45,7 @@ def _already_running_message(state_dir: Path, lock: str) -> str:
         return f"another fivenines is using {state_dir}"
     return (
         f"fivenines is already up here: process {holder['pid']}, console {holder['console']}, data in {state_dir}.\n"
-        "Look at it with 'fivenines status'. If fivenines.yaml has changed, take it up with 'fivenines config reload'."
+        "Look at it with 'fivenines status'. If fivenines.yaml has changed, apply it with 'fivenines config reload'."
     )
 
 

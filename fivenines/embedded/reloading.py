@@ -29,6 +29,7 @@ from fivenines.config.changes import (
 from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded import preflight
 from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.embedded.config_files import find_problems
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.process_metrics import PROCESS
@@ -176,8 +177,6 @@ class Reloader:
 
     def _load_and_validate(self, runner: ComponentRunner) -> tuple[Config, list[str], set[str]]:
         """Validate the file; return its configuration, the relevant changed keys, and the sections to restart."""
-        from fivenines.embedded.config_files import find_problems  # noqa: PLC0415 -- imports the canary package
-
         text = read_config_text(self._path)
         new_config = self._apply_overrides(parse(text, str(self._path), self._purpose))
         if not text.strip():

@@ -108,10 +108,17 @@ def _format_error(error: Mapping[str, Any], tree: Node, shape: SchemaShape) -> s
     if error["type"] == "missing":
         keys.append(error["loc"][-1])
     if error["type"] == "extra_forbidden":
-        message = f"no such key{_suggest_key(str(error['loc'][-1]), parent.keys_of(error['loc']))}"
+        message = _unknown_key_message(error["loc"], parent)
     else:
         message = _with_variables_as_written(_error_message(error, shape), node)
     return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), message)))
+
+
+def _unknown_key_message(location: KeyPath, parent: SchemaShape) -> str:
+    key = str(location[-1])
+    if location[:1] == ("services",) and len(location) == 3 and key in parent.keys:
+        return "this is a setting of one check; move it into an entry of checks"
+    return f"no such key{_suggest_key(key, parent.keys_of(location))}"
 
 
 def _with_variables_as_written(message: str, node: Node) -> str:
@@ -136,7 +143,8 @@ def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:
         return f"{_describe_pattern(context['pattern'])}, not {given}"
     if shape.is_ratio and kind.startswith(("float", "less", "greater")):
         return f"write a share between 0 and 1, such as 0.999 or 99.9 %, not {given}"
-    if shape.per_second and kind.startswith("float"):
+    is_duration = shape.per_second or str(error["loc"][-1]).endswith("_seconds")
+    if is_duration and kind.startswith("float"):
         return f"write a number, or a duration such as 500ms, 3s or 1h 30m, not {given}"
     template = _MESSAGES.get(kind) or _MESSAGES.get(kind.partition("_")[0])
     return template.format(given=given, **context) if template else str(error["msg"])

@@ -51,7 +51,7 @@ def test_each_failure_has_a_line_with_reason_and_remedy_and_the_status_is_1(tmp_
         done = RUN.invoke(app, ["config", "check", "--ask", "--config", path, "--json"])
     assert done.exit_code == 1, done.output
     said = json.loads(done.stdout)
-    assert [one["reason"] for one in said["checks"]] == ["connect_refused", "unexpected_status", "check_raised", "certificate_unknown_ca"]  # fmt: skip
+    assert [one["reason"] for one in said["checks"]] == ["connect_refused", "unexpected_status", "misconfigured", "misconfigured"]  # fmt: skip
     assert [one["remedy"] for one in said["checks"]][1] == "Check its log and its last deployment."
     assert [one["ok"] for one in said["destinations"]] == [False]
 
@@ -76,3 +76,57 @@ OF_THE_STORE = (
 )
 def test_every_reason_for_which_a_check_fails_has_a_remedy(reason: str) -> None:
     assert reason in REASONS
+
+
+def ask(folder, text, *options):
+    (folder / "f.yaml").write_text(text)
+    return RUN.invoke(app, ["config", "check", "--ask", "--config", str(folder / "f.yaml"), *options])
+
+
+@pytest.mark.parametrize(
+    "check", ["http://shop.invalid/", "tcp://shop.invalid:1", "{post: 'http://shop.invalid/', json: {}}"]
+)
+def test_every_address_is_probed_once_and_the_dead_one_is_named(tmp_path, check):
+    dead = f"127.0.0.1:{free_port()}"
+    with site() as first, site() as second:
+        alive = [f"127.0.0.1:{server.port}" for server in (first, second)]
+        done = ask(tmp_path, f"services:\n  shop:\n    zones: {[*alive, dead]}\n    checks: [{check}]\n")
+        assert [first.asked + len(first.posts), second.asked + len(second.posts)] == [int("http" in check)] * 2
+    assert done.exit_code == 1
+    rows = done.stdout.splitlines()[1:]
+    assert [(row.split()[0], row.split()[4]) for row in rows] == [("ok", alive[0]), ("ok", alive[1]), ("FAILS", dead)]
+
+
+def test_a_journey_shows_its_steps(tmp_path):
+    with site() as shop:
+        steps = [shop.url("/a"), {"get": "/b", "status": 201}, "/c"]
+        done = ask(tmp_path, json.dumps({"services": {"buy": {"steps": steps}}}))
+    summary, *rows = done.stdout.splitlines()[1:]
+    assert "step 2" in summary
+    assert [row.split()[3].strip(",") for row in rows] == ["ok", "failed", "skipped"]
+    assert [row.endswith(" ms") for row in rows] == [True, True, False]
+
+
+@pytest.mark.parametrize(
+    ("text", "key"),
+    [
+        ("services: {shop: {url: 'URL', expect: 201}}", "expect"),
+        ("services: {shop: [{get: 'URL', status: 201}]}", "status"),
+        ("services: {shop: [{get: 'URL', expect_status: [201]}]}", "expect_status"),
+        ("canary: {checks: [{kind: http, name: shop, url: 'URL', expect_body: [nothing]}]}", "expect_body"),
+    ],
+)
+def test_a_remedy_names_the_key_of_the_file(tmp_path, text, key):
+    with site() as shop:
+        done = ask(tmp_path, text.replace("URL", shop.url()), "--json")
+    assert json.loads(done.stdout)["checks"][0]["remedy"].endswith(f"or correct {key}.")
+
+
+@pytest.mark.parametrize("command", [["config", "check"], ["config", "check", "--ask"], ["up"]])
+def test_a_check_that_cannot_run_is_a_configuration_problem(tmp_path, monkeypatch, command):
+    monkeypatch.chdir(tmp_path)
+    Path("fivenines.yaml").write_text("services:\n  shop:\n    - {kind: python, probe: nowhere}\n")
+    done = RUN.invoke(app, command)
+    assert done.exit_code == 2
+    assert done.stderr.startswith("fivenines.yaml:3: services.shop.0: ")
+    assert "FAILS" not in done.stdout

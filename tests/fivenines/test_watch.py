@@ -11,6 +11,7 @@ from canary.client.tls import reloading_context
 from canary.kinds.http import HttpCheck
 from fivenines.cli import app
 from fivenines.config import load
+from fivenines_core.model.masking import forget_secrets
 from tests.canary.world import certificate
 from tests.ports import free_port
 from tests.site import site
@@ -86,7 +87,7 @@ def test_without_a_scheme_the_one_that_answers_is_found_and_the_certificate_is_s
     ("status", "headers", "said"),
     [
         (500, {}, "Check its log"),
-        (301, {"Location": "https://shop.example/"}, "watch that address"),
+        (301, {"Location": "/loop"}, "watch that address"),
         (404, {}, "correct the path"),
     ],
 )
@@ -195,3 +196,40 @@ def test_the_response_is_shown_and_no_key_is_printed(here: Path, status: int) ->
         assert key not in output
         assert "hunter2" not in output
         assert ("hello" in output) == (status != 200)
+
+
+def test_a_redirect_to_a_healthy_page_is_written_with_follow(here):
+    with site() as home, site() as english:
+        home.status, home.headers = 302, {"Location": english.url("/en/")}
+        done = watch(home.url(), "--name", "shop")
+        assert "already monitored" in watch(home.url()).output
+    assert done.exit_code == 0, done.output
+    assert english.url("/en/") in done.output
+    assert [(check.url, check.follow) for check in load(here).canary.checks] == [(home.url(), True)]
+
+
+def test_other_kinds_are_watched_and_recognized(here):
+    with site() as shop:
+        assert watch(f"TCP://127.0.0.1:{shop.port}", "--name", "db").exit_code == 0
+        assert "already monitored, as db" in watch(f"tcp://127.0.0.1:{shop.port}").output
+    assert [check.name for check in load(here).canary.checks] == [f"db-tcp-{shop.port}"]
+
+
+def test_a_variable_is_probed_with_its_value_and_written_as_typed(here, monkeypatch):
+    monkeypatch.setenv("KEY", "swordfish")
+    with site() as shop:
+        done = watch(shop.url("/${KEY}"))
+    forget_secrets()
+    assert done.exit_code == 0, done.output
+    assert "/${KEY}" in here.read_text()
+    assert "swordfish" not in done.output + here.read_text()
+
+
+def test_only_the_main_file_is_edited(here):
+    here.write_text("include: more.yaml\n")
+    here.with_name("more.yaml").write_text(more := "services: {blog: 'https://blog.example'}")
+    with site() as shop:
+        assert "blog is defined in more.yaml" in watch(shop.url(), "--name", "blog").output
+        assert watch(shop.url(), "--name", "shop").exit_code == 0
+    assert list(load(here).services) == ["shop", "blog"]
+    assert here.with_name("more.yaml").read_text() == more

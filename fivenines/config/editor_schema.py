@@ -1,0 +1,42 @@
+"""Complete the JSON Schema for editors with the keys that a check in shorthand may have."""
+
+from typing import Any
+
+from canary.kinds.registry import KINDS
+from fivenines.config.services import Service
+from fivenines.config.short_checks import ShortCheck
+from fivenines_core.io.yaml_values import Schema
+
+_VARIABLE = {"type": "string", "pattern": r"\$\{"}
+
+
+def with_shorthand(schema: Schema) -> Schema:
+    """Return the schema with every kind's settings allowed in a short check, and those allowed in a service."""
+    definitions = schema["$defs"]
+    choices: dict[str, list[Schema]] = {}
+    for name, kind in KINDS.items():
+        properties = definitions[kind.__name__]["properties"]
+        selector = {"description": f"Makes this a check of the kind {name}. {kind.__doc__}"}
+        for key, setting in (dict.fromkeys(kind.keys, selector) | properties).items():
+            if setting not in choices.setdefault(key, []):
+                choices[key].append(setting)
+    check = {key: options[0] if len(options) == 1 else {"anyOf": options} for key, options in choices.items()}
+    check |= definitions[ShortCheck.__name__]["properties"]
+    completed = {
+        name: definitions[name] | {"properties": check | definitions[name]["properties"], "additionalProperties": False}
+        for name in (ShortCheck.__name__, Service.__name__)
+    }
+    return schema | {"$defs": definitions | completed}
+
+
+def with_variables(schema: Any) -> Any:
+    """Return the schema with ``${NAME}`` allowed wherever a number, a flag or a text of a certain form is."""
+    if isinstance(schema, list):
+        return [with_variables(entry) for entry in schema]
+    if not isinstance(schema, dict):
+        return schema
+    if isinstance(schema.get("pattern"), str):
+        return schema | {"pattern": f"{schema['pattern']}|{_VARIABLE['pattern']}"}
+    if schema.get("type") in ("integer", "number", "boolean") and "enum" not in schema:
+        return schema | _VARIABLE | {"type": [schema["type"], "string"]}
+    return {key: value if key == "default" else with_variables(value) for key, value in schema.items()}
