@@ -123,24 +123,21 @@ class HttpClient:
         host, port = choose_address(addresses, request.turn, request.address)
         trace.address = format_address(host, port)
         pool_key, proxy = (endpoint.name, host, port), proxy_of(request.settings)
-        # A proxy rewrites the Host header of what it forwards, so a chosen address needs a tunnel even without TLS.
-        is_forwarded = (
-            proxy and proxy.url.scheme == "http" and not endpoint.tls and pool_key[1:] == (endpoint.host, endpoint.port)
-        )
+        forwarder = proxy if proxy and proxy.forwards(endpoint, host, port) else None
         host_header = _host_header(endpoint, port)
         message = request.build(host_header)
-        if proxy and is_forwarded:
-            message = proxy.forwarded(message, host_header)
+        if forwarder:
+            message = forwarder.forwarded(message, host_header)
         connection = self._pool.acquire(pool_key, monotonic()) if pooled else None
         if connection is None or not await self._reuse(connection, message, request, trace):
-            connection = await self._connect(request, trace, host, port, proxy, tunnel=not is_forwarded)
+            connection = await self._connect(request, trace, host, port, proxy, tunnel=not forwarder)
             await self._exchange(connection, message, request, trace)
         if pooled:
             self._pool.release(pool_key, connection, monotonic())
         else:
             connection.abort()
-        if proxy and is_forwarded and trace.status == 407:
-            raise proxy.failure("proxy_login_refused", "HTTP 407")
+        if forwarder:
+            forwarder.reject_own_response(trace.status or 0, trace.headers)
 
     async def _reuse(self, connection: HttpConnection, message: bytes, request: AttemptRequest, trace: Trace) -> bool:
         """Exchange the request on a pooled connection. Return False if a check needs a new connection instead."""
@@ -168,9 +165,8 @@ class HttpClient:
             await self._network.outbound(address)
             connection = await connect(loop, host, port)
         else:
-            connection = await open_http(
-                loop, await self._dialer.open_socket(host, port, proxy, trace, tunnel=tunnel), None, ""
-            )
+            sock = await self._dialer.open_socket(host, port, proxy, trace, tunnel=tunnel)
+            connection = await open_http(loop, sock, None, "")
         try:
             if proxy is None:
                 await self._network.inbound(address)

@@ -6,7 +6,6 @@ import socket
 import ssl
 from collections.abc import AsyncIterator, Callable, Hashable
 from dataclasses import dataclass, field
-from pathlib import Path
 from time import monotonic, time
 from typing import Any, Protocol, TypeVar
 
@@ -17,7 +16,7 @@ from canary.client.expiry import read_chain, record_expiry
 from canary.client.network import Network
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
-from canary.client.tls import ssl_context, tls_context
+from canary.client.tls import ssl_context
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
 from canary.config.checks import AddressedCheck
@@ -44,15 +43,7 @@ class HostTools:
         self.dialer = Dialer(resolver, network)
         self._pool = ConnectionPool()
         self.http = HttpClient(resolver, network, self._pool, None)
-        self._clients: dict[Path | None, HttpClient] = {}
         self._resources: dict[Hashable, Any] = {}
-
-    def client(self, ca_file: Path | None = None) -> HttpClient:
-        """Return the HTTP client that trusts ``ca_file``, or the system's CAs."""
-        if ca_file not in self._clients:
-            tls = tls_context(str(ca_file) if ca_file else None)
-            self._clients[ca_file] = HttpClient(self.resolver, self.network, self._pool, tls)
-        return self._clients[ca_file]
 
     def resource(self, key: Hashable, create: Callable[[], T]) -> T:
         """Return the object kept under ``key`` between probes, creating it at first use. It is closed with the host."""

@@ -6,6 +6,7 @@ import re
 import socket
 
 from canary.client.trace import AttemptFailed
+from canary.config import EndpointConfig
 from canary.config.connection import ProxySettings, ProxyUrl, parse_proxy
 from canary.config.names import format_address
 from fivenines_core.io.secret_file import read_secret
@@ -29,6 +30,19 @@ class Proxy:
         self.name = format_address(self.url.host, self.url.port)
         file = settings.proxy_password_file
         self._password = read_secret(file) if file else self.url.password or ""
+
+    def forwards(self, endpoint: EndpointConfig, host: str, port: int) -> bool:
+        """Return True if a request to this address of the endpoint is forwarded rather than tunnelled.
+
+        A proxy rewrites the Host header of what it forwards, so a chosen address needs a tunnel even without TLS.
+        """
+        return self.url.scheme == "http" and not endpoint.tls and (host, port) == (endpoint.host, endpoint.port)
+
+    def reject_own_response(self, status: int, headers: dict[str, str]) -> None:
+        """Raise :class:`AttemptFailed` if the response to a forwarded request is recognizably the proxy's own error."""
+        is_from_tinyproxy = headers.get("server", "").startswith("tinyproxy")
+        if status == 407 or (status >= 400 and (is_from_tinyproxy or "x-squid-error" in headers)):
+            raise self.failure(_status_reason(status), f"HTTP {status}")
 
     def forwarded(self, request: bytes, authority: str) -> bytes:
         """Return a request to ``http://authority`` in the form that a proxy forwards (RFC 9112, section 3.2.2)."""
@@ -70,7 +84,7 @@ class Proxy:
             raise self.failure("proxy_refused", "no valid HTTP response to CONNECT")
         status = int(status_line[1])
         if status // 100 != 2:
-            raise self.failure(_connect_reason(status), f"HTTP {status}")
+            raise self.failure(_status_reason(status), f"HTTP {status}")
 
     async def _socks_tunnel(self, sock: socket.socket, host: str, port: int) -> None:
         from python_socks import ProxyError, ProxyType  # noqa: PLC0415 -- only checks with such a proxy need it
@@ -104,7 +118,7 @@ class _Connected:
         return self._sock
 
 
-def _connect_reason(status: int) -> str:
+def _status_reason(status: int) -> str:
     if status in (401, 407):  # tinyproxy responds to a wrong password with 401
         return "proxy_login_refused"
     return "proxy_connect_failed" if status >= 500 and status != 501 else "proxy_refused"
