@@ -1,46 +1,77 @@
 """The ``dns`` check: one query to one name server (shell)."""
 
+import asyncio
+import random
+import socket
+from functools import cached_property
+from pathlib import Path
 from time import monotonic
-from typing import Any, Literal
+from typing import Any, Literal, Self
 from urllib.parse import urlsplit
 
 import dns.exception
+import dns.flags
 import dns.message
-import dns.rcode
-import dns.rdata
-import dns.rdataclass
-import dns.rdatatype
 import dns.resolver
-from pydantic import Field
+import dns.reversename
+from pydantic import Field, model_validator
 
+from canary.client.connection import open_stream, open_tcp
+from canary.client.dialer import choose_address, prepare_connection
+from canary.client.dns_wire import is_response_to
 from canary.client.probe import Probe
-from canary.client.resolver import Resolver
+from canary.client.resolver import TRUNCATED
 from canary.client.trace import AttemptFailed
-from canary.config.names import HostName, NameServer
+from canary.config import EndpointConfig
+from canary.config.connection import ConnectionSettings, IpSettings
+from canary.config.names import DNS_PORT, HostName, NameServer, format_address, host_and_port, is_address
 from canary.kinds.kind import SimpleKind
+from canary.protocols.dns_records import DnsExpectations
+from canary.protocols.echo import socket_address
+from fivenines_core.wire.observation import Phase
+
+TLS_PORT = 853
 
 
-class DnsCheck(SimpleKind):
-    """A check that sends one query to one name server, over UDP, or TCP if the response is truncated."""
+class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
+    """A check that sends one query to one name server."""
 
     schemes, example = ("dns",), "dns://NAME"
 
     kind: Literal["dns"]
-    query: HostName = Field(description="The DNS name to look up.")
-    type: Literal["A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT", "CAA", "HTTPS", "SVCB"] = "A"
+    query: HostName = Field(description="The DNS name to look up. For the type PTR, it may be an IP address.")
     server: NameServer | None = Field(
         None,
-        description="The name server to query, as IP or IP:port. Defaults to the resolver that the canaries are "
+        description="The name server to query, as HOST or HOST:PORT. Defaults to the resolver that the canaries are "
         "configured to use for this name, or else to the system's first name server.",
     )
-    expect_rcode: Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED"] = "NOERROR"
-    expect_answers: tuple[str, ...] = Field(
-        (), description="Records that must be among the answers, written as in a zone file."
+    transport: Literal["udp", "tcp", "tls"] = Field(
+        "udp", description="How the query is sent. With udp, it is sent again over TCP if the response is truncated."
     )
-    only: bool = Field(False, description="If true, any answer that is not in expect_answers fails the check.")
-    min_answers: int | None = Field(
-        None, ge=0, description="The minimum number of answers. Defaults to 1, or to 0 if expect_rcode is not NOERROR."
+    recursion: bool = Field(True, description="If false, the server is asked to respond only from its own data.")
+    query_class: Literal["IN", "CH", "HS"] = Field("IN", description="The class of the query.")
+    verify: bool = Field(True, description="With the transport tls: if false, any certificate is accepted.")
+    ca_file: Path | None = Field(None, description="With the transport tls: the CA file. Defaults to the system's CAs.")
+    server_name: HostName | None = Field(
+        None, description="With the transport tls: the name in the certificate. Defaults to the server's host."
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _default_to_tls_port(cls, values: Any) -> Any:
+        if not isinstance(values, dict) or values.get("transport") != "tls":
+            return values
+        if not isinstance(server := values.get("server"), str):
+            raise ValueError("the transport tls needs a server")  # noqa: TRY004 -- pydantic needs a ValueError
+        return values | {"server": format_address(*host_and_port(server, TLS_PORT))}
+
+    @model_validator(mode="after")
+    def _check_name(self) -> Self:
+        try:
+            _ = self._message
+        except dns.exception.DNSException as error:
+            raise ValueError(f"{self.query!r} is not a DNS name: {error}") from error
+        return self
 
     @property
     def request_summary(self) -> str:
@@ -58,74 +89,83 @@ class DnsCheck(SimpleKind):
         url = urlsplit(written.pop("url"))
         if not url.netloc or url.path not in ("", "/"):
             raise ValueError(f"write {cls.example}")
-        derived: dict[str, Any] = {"query": url.netloc}
+        derived: dict[str, Any] = {"query": url.netloc.strip("[]")}
         if "expect" in written:
             expect = written.pop("expect")
             derived["expect_answers"] = expect if isinstance(expect, list) else [expect]
         return derived | written
 
+    @cached_property
+    def _message(self) -> bytes:
+        """The query without its id."""
+        name = dns.reversename.from_address(self.query) if self.type == "PTR" and is_address(self.query) else self.query
+        flags = dns.flags.RD if self.recursion else 0
+        return dns.message.make_query(name, self.type, self.query_class, id=0, flags=flags).to_wire()[2:]
+
+    @cached_property
+    def _tls_settings(self) -> ConnectionSettings:
+        return ConnectionSettings(verify=self.verify, ca_file=self.ca_file, server_name=self.server_name)
+
+    def prepare(self) -> None:
+        """Load the CA file."""
+        if self.transport == "tls":
+            prepare_connection(self._tls_settings)
+
     async def run(self, probe: Probe) -> None:
-        """Send the query and compare the answer."""
-        trace, resolver = probe.trace, self._name_server(probe)
-        trace.address = resolver.server
-        began = monotonic()
+        """Send the query and compare the response."""
+        trace, server = probe.trace, self.server or probe.tools.resolver.for_name(self.query).server
+        host, port = host_and_port(server or _system_name_server(), DNS_PORT)
+        ip = host if is_address(host) else await self._resolve_server(probe, host, port)
+        trace.address = format_address(ip, port)
+        query, began = random.randbytes(2) + self._message, monotonic()
         await probe.tools.network.name_service()
-        wire = await resolver.exchange(self.query, self.type)
-        trace.dns_ms = (monotonic() - began) * 1000
-        if problem := dns_problem(self, wire):
+        wire = await _exchange_udp(query, ip, port) if self.transport == "udp" else None
+        if wire is None or wire[2] & TRUNCATED:
+            with await open_tcp(asyncio.get_running_loop(), ip, port) as sock:
+                wire = await self._exchange_tcp(query, sock, host, probe)
+        trace.dns_ms = (monotonic() - began) * 1000 - (trace.tls_ms or 0.0)
+        if problem := self.problem(wire):
             raise AttemptFailed(*problem)
 
-    def _name_server(self, probe: Probe) -> Resolver:
-        """Return the check's own name server, else the one configured for this name, else the system's first."""
-        common = probe.tools.resolver.for_name(self.query)
-        if self.server is None and common.server is not None:
-            return common
-        address = self.server or _system_name_server()
-        return probe.tools.resource((Resolver, address), lambda: Resolver(address))
+    async def _resolve_server(self, probe: Probe, host: str, port: int) -> str:
+        endpoint = EndpointConfig(name=self.name, host=host, port=port)
+        try:
+            addresses = await probe.tools.dialer.resolve(endpoint, self, probe.trace)
+        except AttemptFailed as error:
+            if not error.reason.startswith("dns_"):
+                raise
+            # Its own reason, such as "DNS name does not exist", would be read as being about the query.
+            raise AttemptFailed("dns_unreachable", f"the server's name {host} does not resolve") from error
+        return choose_address(addresses, probe.turn, probe.address)[0]
+
+    async def _exchange_tcp(self, query: bytes, sock: socket.socket, host: str, probe: Probe) -> bytes:
+        async with open_stream(sock) as (reader, writer):
+            if self.transport == "tls":
+                await probe.start_tls(writer, self._tls_settings, host)
+                probe.trace.phase = Phase.DNS
+            writer.write(len(query).to_bytes(2) + query)
+            try:
+                wire = await reader.readexactly(int.from_bytes(await reader.readexactly(2)))
+            except asyncio.IncompleteReadError as error:
+                raise AttemptFailed("dns_malformed", "the response over TCP ended early") from error
+        if not is_response_to(wire, query):
+            raise AttemptFailed("dns_malformed", "the response over TCP is to another query")
+        return wire
+
+
+async def _exchange_udp(query: bytes, ip: str, port: int) -> bytes:
+    loop = asyncio.get_running_loop()
+    with socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, socket.SOCK_DGRAM) as sock:
+        sock.setblocking(False)
+        sock.connect(socket_address(ip, port))
+        sock.send(query)
+        while not is_response_to(wire := await loop.sock_recv(sock, 65535), query):
+            await asyncio.sleep(0)  # a flood of other datagrams must not outlast the deadline
+        return wire
 
 
 def _system_name_server() -> str:
     try:
-        servers = dns.resolver.get_default_resolver().nameservers
+        return str(dns.resolver.get_default_resolver().nameservers[0])
     except dns.resolver.NoResolverConfiguration as error:
         raise AttemptFailed("dns_unreachable", "this machine has no name server: name one in the check") from error
-    address = str(servers[0])
-    return f"[{address}]:53" if ":" in address else f"{address}:53"
-
-
-def dns_problem(check: DnsCheck, wire: bytes) -> tuple[str, str] | None:
-    """Return the reason code and detail of the first unmet expectation, or None."""
-    try:
-        message = dns.message.from_wire(wire, ignore_trailing=True)
-    except (dns.exception.DNSException, ValueError) as error:
-        return "dns_malformed", str(error)
-    rcode = dns.rcode.to_text(message.rcode())
-    if rcode != check.expect_rcode:
-        return _wrong_rcode_reason(rcode), f"{rcode}, expected {check.expect_rcode}"
-    kind = dns.rdatatype.from_text(check.type)
-    actual = {record.to_text().lower() for rrset in message.answer if rrset.rdtype == kind for record in rrset}
-    wanted = {_canonical(check, text) for text in check.expect_answers}
-    if wanted - actual:
-        return (
-            "dns_wrong_answers",
-            f"no {', '.join(sorted(wanted - actual))} among {', '.join(sorted(actual)) or 'none'}",
-        )
-    if check.only and actual - wanted:
-        return "dns_wrong_answers", f"unexpected: {', '.join(sorted(actual - wanted))}"
-    minimum = check.min_answers if check.min_answers is not None else int(check.expect_rcode == "NOERROR")
-    if len(actual) < minimum:
-        return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
-    return None
-
-
-def _wrong_rcode_reason(rcode: str) -> str:
-    reasons = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
-    return reasons.get(rcode, "dns_wrong_rcode")
-
-
-def _canonical(check: DnsCheck, text: str) -> str:
-    """Normalize a record to dnspython's spelling, in lower case. Text that is not a record is only lower-cased."""
-    try:
-        return str(dns.rdata.from_text(dns.rdataclass.IN, check.type, text)).lower()
-    except (dns.exception.DNSException, ValueError):
-        return text.lower()

@@ -9,11 +9,16 @@ from urllib.parse import urlsplit
 from pydantic import Field
 
 from canary.config import CanaryConfig
+from canary.kinds.command import CommandCheck
 from canary.kinds.dns import DnsCheck
+from canary.kinds.grpc import GrpcCheck
 from canary.kinds.http import HttpCheck
+from canary.kinds.icmp import IcmpCheck
 from canary.kinds.journey import JourneyCheck
 from canary.kinds.kind import Kind
+from canary.kinds.postgres import PostgresCheck
 from canary.kinds.python import PythonCheck
+from canary.kinds.redis import RedisCheck
 from canary.kinds.tcp import TcpCheck
 from canary.kinds.tls import TlsCheck
 
@@ -23,6 +28,11 @@ AnyCheck = Annotated[
     | TcpCheck
     | TlsCheck
     | DnsCheck
+    | IcmpCheck
+    | GrpcCheck
+    | PostgresCheck
+    | RedisCheck
+    | CommandCheck
     | PythonCheck,
     Field(discriminator="kind"),
 ]  # fmt: skip

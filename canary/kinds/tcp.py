@@ -1,56 +1,58 @@
-"""The ``tcp`` check: connect, and optionally send text and expect a reply (shell)."""
+"""The ``tcp`` check: connect, optionally with TLS, and optionally hold a dialogue (shell)."""
 
 import asyncio
 import re
-import socket
+from collections.abc import Iterable
 from time import monotonic
-from typing import Any, Literal
+from typing import Any, Literal, Self
 from urllib.parse import urlsplit
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
+from canary.client.dialer import prepare_connection
 from canary.client.probe import Probe
 from canary.client.trace import AttemptFailed, Trace
-from canary.config.checks import AddressedCheck, Pattern
-from canary.config.names import HostName
-from canary.kinds.kind import MAX_NAME_CHARS, SimpleKind
-from canary.web.excerpt import response_excerpt
+from canary.kinds.kind import MAX_NAME_CHARS
+from canary.kinds.server import ServerCheck
+from canary.protocols.dialogue import BytesPattern, Dialogue, TalkStep, validate_dialogue
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.observation import Phase
 
 MAX_RESPONSE_BYTES = 64 * 1024
 _LOGIN_COMMAND = re.compile(r"(?i)\b(?:auth|pass|login)\b(.*)")
 
 
-class TcpCheck(AddressedCheck, SimpleKind):
-    """A check that opens a TCP connection, and optionally sends text and expects a reply."""
+class TcpCheck(ServerCheck):
+    """A check that opens a TCP connection, and optionally sends text and expects replies."""
 
     schemes, example = ("tcp",), "tcp://HOST:PORT"
 
     kind: Literal["tcp"]
-    host: HostName
-    port: int = Field(ge=1, le=65535)
+    tls: bool = Field(False, description="If true, the connection begins with a TLS handshake.")
     send: str | None = Field(None, max_length=4096, description="The text to send after connecting.")
-    expect: Pattern | None = Field(
+    expect: BytesPattern | None = Field(
         None,
         description="A regular expression that the reply must match. If unset, the check succeeds as soon as it "
         "connects.",
     )
-    excerpt: bool = Field(True, description="If true, a failure carries the start of the reply, without secrets.")
+    talk: tuple[TalkStep, ...] = Field((), max_length=50, description="The steps of a dialogue, in order.")
+
+    @model_validator(mode="after")
+    def _check_dialogue(self) -> Self:
+        if self.talk and (self.send is not None or self.expect is not None):
+            raise ValueError("with talk, write send and expect in its steps")
+        validate_dialogue(self.talk, starts_with_tls=self.tls)
+        return self
 
     @property
-    def host_and_port(self) -> tuple[str, int]:
-        """The ``host`` and ``port`` settings."""
-        return self.host, self.port
+    def may_write(self) -> bool:
+        """True for a dialogue that sends anything."""
+        return any(step.sends for step in self.talk)
 
     @property
     def request_summary(self) -> str:
         """The protocol, host and port."""
-        return f"TCP {self.host}:{self.port}"
-
-    @property
-    def target(self) -> str:
-        """The host and port."""
-        return f"{self.host}:{self.port}"
+        return f"TCP {self.target}"
 
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
@@ -66,37 +68,80 @@ class TcpCheck(AddressedCheck, SimpleKind):
         """Return a name such as ``db-tcp-5432``."""
         return f"{service}-tcp-{self.port}"[:MAX_NAME_CHARS]
 
-    async def attempt(self, probe: Probe) -> Trace:
-        """Run the probe, and quote the reply if it fails, without the arguments of login commands."""
-        trace = await super().attempt(probe)
-        if self.excerpt and trace.verdict is not None:
-            secrets = [word for arguments in _LOGIN_COMMAND.findall(self.send or "") for word in arguments.split()]
-            trace.attributes = response_excerpt({}, trace.body, secrets) or None
-        return trace
+    def secrets(self) -> Iterable[str]:
+        """Return the arguments of login commands."""
+        sent = "\n".join(step.send or "" for step in self.talk) or self.send or ""
+        return [word for arguments in _LOGIN_COMMAND.findall(sent) for word in arguments.split()]
+
+    def prepare(self) -> None:
+        """Load the files for TLS and the proxy."""
+        prepare_connection(self, () if self.tls or any(step.starttls for step in self.talk) else None)
 
     async def run(self, probe: Probe) -> None:
-        """Connect, send, and read the reply."""
-        trace, network = probe.trace, probe.tools.network
-        async with probe.connected(self) as sock:
-            began = monotonic()
-            if self.send is not None:
-                trace.phase = Phase.SEND
-                await network.outbound(trace.address or "")
-                await asyncio.get_running_loop().sock_sendall(sock, self.send.encode())
+        """Connect, send, and read the replies."""
+        trace = probe.trace
+        if not (self.tls or self.talk or self.send or self.expect is not None):
+            (await probe.open_socket(self)).close()
+            return
+        async with probe.stream(self) as (reader, writer):
+            if self.tls:
+                await probe.start_tls(writer, self, self.host)
+            began, earlier_tls_ms = monotonic(), trace.tls_ms or 0.0
+            await _send(writer, (self.send or "").encode(), probe)
             if self.expect is not None:
-                trace.phase = Phase.WAIT
-                await _read_until(sock, re.compile(self.expect.encode()), trace)
-                await network.inbound(trace.address or "")
-            trace.http_ms = (monotonic() - began) * 1000 if self.send or self.expect else None
+                await _read_until(reader, re.compile(self.expect.encode()), trace)
+            await self._talk(reader, writer, probe)
+            await probe.tools.network.inbound(trace.address or "")
+            if self.talk or self.send or self.expect:
+                trace.http_ms = (monotonic() - began) * 1000 - ((trace.tls_ms or 0.0) - earlier_tls_ms)
+
+    async def _talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, probe: Probe) -> None:
+        trace, dialogue = probe.trace, Dialogue()
+        for number, step in enumerate(self.talk, 1):
+            trace.failed_step = f"step {number}, {self.request_summary}"
+            await _send(writer, dialogue.message(step), probe)
+            await _await_reply(reader, dialogue, step, trace)
+            if step.starttls:
+                dialogue.unread = b""  # plain text must not pass for a reply within TLS
+                await probe.start_tls(writer, self, self.host)
+        trace.failed_step = None
 
 
-async def _read_until(sock: socket.socket, pattern: re.Pattern[bytes], trace: Trace) -> None:
+async def _send(writer: asyncio.StreamWriter, message: bytes, probe: Probe) -> None:
+    if message:
+        probe.trace.phase = Phase.SEND
+        await probe.tools.network.outbound(probe.trace.address or "")
+        writer.write(message)
+        await writer.drain()
+        await asyncio.sleep(0)  # uvloop writes at the end of the iteration, and the connection may be closed next
+
+
+async def _read_until(reader: asyncio.StreamReader, pattern: re.Pattern[bytes], trace: Trace) -> None:
     """Read until ``pattern`` matches. Fail if the response ends or grows too long without a match."""
+    trace.phase = Phase.WAIT
     while not pattern.search(trace.body):
-        piece = await asyncio.get_running_loop().sock_recv(sock, 4096)
+        piece = await reader.read(4096)
         trace.body += piece
         if not piece or len(trace.body) > MAX_RESPONSE_BYTES:
-            trace.phase = Phase.SEMANTIC
-            raise AttemptFailed(
-                "answer_mismatch", f"nothing like /{pattern.pattern.decode()}/ in {len(trace.body)} bytes"
-            )
+            raise _mismatch(f"nothing like /{pattern.pattern.decode()}/ in {len(trace.body)} bytes", trace)
+
+
+async def _await_reply(reader: asyncio.StreamReader, dialogue: Dialogue, step: TalkStep, trace: Trace) -> None:
+    """Read until the step's expectation is met. ``trace.body`` gets only what this step has seen."""
+    trace.phase, trace.body, has_ended = Phase.WAIT, dialogue.unread, False
+    while (is_met := dialogue.consume(step, has_ended=has_ended)) is None and len(trace.body) <= MAX_RESPONSE_BYTES:
+        piece = await reader.read(4096)
+        dialogue.unread += piece
+        trace.body += piece
+        has_ended = not piece
+    if not is_met:
+        if not trace.body:
+            raise AttemptFailed("connection_closed")
+        raise _mismatch(
+            f"expected {step.expect_bytes!r}" if step.expect_bytes else f"no line like /{step.expect}/", trace
+        )
+
+
+def _mismatch(detail: str, trace: Trace) -> AttemptFailed:
+    trace.phase = Phase.SEMANTIC
+    return AttemptFailed("answer_mismatch", without_secrets(detail))

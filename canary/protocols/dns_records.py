@@ -1,0 +1,133 @@
+"""What a DNS response must contain: its code, its records, and patterns on them (pure)."""
+
+import re
+from collections.abc import Sequence
+from typing import Annotated, Literal
+
+import dns.exception
+import dns.message
+import dns.rcode
+import dns.rdata
+import dns.rdataclass
+import dns.rdatatype
+import dns.rrset
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
+
+from canary.config.checks import Pattern
+
+Rcode = Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED", "FORMERR", "NOTIMP", "NOTAUTH"]
+_RCODE_REASONS = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
+
+
+def _normalize_type(text: str) -> str:
+    try:
+        number = dns.rdatatype.from_text(text)
+    except (dns.exception.DNSException, ValueError):
+        number = dns.rdatatype.NONE
+    if not number or (dns.rdatatype.is_metatype(number) and number != dns.rdatatype.ANY):
+        raise ValueError(f"write a record type such as A, AAAA, CNAME, MX, NS, SOA or TXT, not {text!r}")
+    return dns.rdatatype.to_text(number)
+
+
+def _as_list(value: object) -> object:
+    return value if isinstance(value, list | tuple) else [str(value)]
+
+
+_Patterns = Annotated[tuple[Pattern, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str])]
+
+
+class RecordPatterns(BaseModel):
+    """Regular expressions for the records of one section, each written as NAME, TTL, CLASS, TYPE and DATA with tabs."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    all: _Patterns = Field((), description="There must be a record, and every record must match each of these.")
+    any: _Patterns = Field((), description="Each of these must match at least one record.")
+    none: _Patterns = Field((), description="No record may match any of these.")
+
+    def problem(self, section: Sequence[dns.rrset.RRset]) -> str | None:
+        """Describe the first pattern that the section violates."""
+        records = [
+            f"{rrset.name}\t{rrset.ttl}\t{dns.rdataclass.to_text(rrset.rdclass)}\t"
+            f"{dns.rdatatype.to_text(rrset.rdtype)}\t{record}"
+            for rrset in section
+            for record in rrset
+        ]
+        for pattern in (*self.any, *self.all):
+            if not any(re.search(pattern, record) for record in records):
+                return f"nothing like /{pattern}/ among {', '.join(map(_type_and_data, records)) or 'none'}"
+        for record in records:
+            if unmatched := [pattern for pattern in self.all if not re.search(pattern, record)]:
+                return f"{_type_and_data(record)} is not like /{unmatched[0]}/"
+            if matched := [pattern for pattern in self.none if re.search(pattern, record)]:
+                return f"{_type_and_data(record)} is like /{matched[0]}/"
+        return None
+
+
+def _type_and_data(record: str) -> str:
+    return " ".join(record.split("\t")[3:])
+
+
+class DnsExpectations(BaseModel):
+    """The type of a query, and what its response must be."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    type: Annotated[str, AfterValidator(_normalize_type)] = Field(
+        "A", description="The record type, such as A, AAAA, CNAME, MX, NS, PTR, SOA, SRV, TXT, CAA or ANY."
+    )
+    expect_rcode: Rcode | Annotated[tuple[Rcode, ...], Field(min_length=1)] = Field(
+        "NOERROR", description="The response code that counts as success, or a list of them."
+    )
+    expect_answers: tuple[str, ...] = Field(
+        (), description="Records that must be among the answers, written as in a zone file."
+    )
+    only: bool = Field(False, description="If true, any answer that is not in expect_answers fails the check.")
+    min_answers: int | None = Field(
+        None, ge=0, description="The minimum number of answers. Defaults to 1, or to 0 if expect_rcode is not NOERROR."
+    )
+    answers: RecordPatterns | None = Field(None, description="Patterns for all records of the answer section.")
+    authority: RecordPatterns | None = Field(None, description="Patterns for the records of the authority section.")
+    additional: RecordPatterns | None = Field(None, description="Patterns for the records of the additional section.")
+
+    def problem(self, wire: bytes) -> tuple[str, str] | None:
+        """Return the reason code and detail of the first unmet expectation, or None."""
+        try:
+            message = dns.message.from_wire(wire, ignore_trailing=True, one_rr_per_rrset=True)
+        except (dns.exception.DNSException, ValueError) as error:
+            return "dns_malformed", str(error)
+        rcode = dns.rcode.to_text(message.rcode())
+        accepted = (self.expect_rcode,) if isinstance(self.expect_rcode, str) else self.expect_rcode
+        if rcode not in accepted:
+            return _RCODE_REASONS.get(rcode, "dns_wrong_rcode"), f"{rcode}, expected {' or '.join(accepted)}"
+        return self._records_problem(message, rcode) or self._patterns_problem(message)
+
+    def _records_problem(self, message: dns.message.Message, rcode: str) -> tuple[str, str] | None:
+        rrsets = (rrset for rrset in message.answer if self.type in ("ANY", dns.rdatatype.to_text(rrset.rdtype)))
+        actual = {record.to_text().lower() for rrset in rrsets for record in rrset}
+        wanted = {self._canonical(text) for text in self.expect_answers}
+        if missing := wanted - actual:
+            return "dns_wrong_answers", f"no {', '.join(sorted(missing))} among {', '.join(sorted(actual)) or 'none'}"
+        if self.only and actual - wanted:
+            return "dns_wrong_answers", f"unexpected: {', '.join(sorted(actual - wanted))}"
+        minimum = self.min_answers if self.min_answers is not None else int(rcode == "NOERROR")
+        if len(actual) < minimum:
+            return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
+        return None
+
+    def _patterns_problem(self, message: dns.message.Message) -> tuple[str, str] | None:
+        for patterns, section, prefix in (
+            (self.answers, message.answer, ""),
+            (self.authority, message.authority, "authority: "),
+            (self.additional, message.additional, "additional: "),
+        ):
+            if patterns and (problem := patterns.problem(section)):
+                return "dns_wrong_answers", prefix + problem
+        return None
+
+    def _canonical(self, text: str) -> str:
+        """Normalize a record to dnspython's spelling, in lower case. Text that is not a record is only lower-cased."""
+        try:
+            return str(dns.rdata.from_text(dns.rdataclass.IN, self.type, text)).lower()
+        except (dns.exception.DNSException, ValueError):
+            return text.lower()

@@ -1,0 +1,196 @@
+"""One probe's session with PostgreSQL, through asyncpg (shell)."""
+
+import asyncio
+import contextlib
+import socket
+import struct
+from collections.abc import AsyncIterator, Callable
+from dataclasses import dataclass, field
+from datetime import timedelta
+from time import monotonic
+from typing import Any
+
+import asyncpg
+
+from canary.client.probe import Probe
+from canary.client.trace import AttemptFailed
+from canary.config.checks import AddressedCheck
+from canary.config.connection import ConnectionSettings
+from canary.protocols.driver_connection import DriverConnections, record_response_time
+from canary.protocols.written_value import WrittenValue
+from fivenines_core.wire.observation import Phase
+
+HANG_UP_SECONDS = 1.0
+"""The time for cancelling a statement and logging out. A server does not notice by itself that a waiting client left."""
+_SSL_REQUEST = struct.pack("!II", 8, 80877103)
+_REASONS = {  # by the start of the SQLSTATE: "PostgreSQL Error Codes", appendix A of its manual
+    "28": "login_refused",
+    "25006": "read_only",
+    "53300": "too_many_connections",
+    "57P": "not_ready",
+    "08003": "connection_closed",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Login:
+    """The user, password and database of a session."""
+
+    user: str
+    password: str | None = field(repr=False)
+    database: str | None
+
+
+class Route:
+    """Stands in for the event loop in asyncpg, which takes no socket, so that it connects as every other check does."""
+
+    def __init__(self, probe: Probe, check: AddressedCheck, tls: ConnectionSettings, sslmode: str) -> None:
+        self.probe, self.connections = probe, DriverConnections()
+        self._check, self._tls, self._sslmode = check, tls, sslmode
+        self._loop, self._is_connected = asyncio.get_running_loop(), False
+
+    def __getattr__(self, name: str) -> Any:
+        """Pass everything else on to the real loop."""
+        return getattr(self._loop, name)
+
+    async def create_connection(self, factory: Callable[[], asyncio.Protocol], *_: object) -> tuple[Any, Any]:
+        """Open the session's connection, or a second one to the same address, on which asyncpg cancels a statement."""
+        probe, host = self.probe, self._check.host_and_port[0]
+        if self._is_connected:
+            probe = Probe(probe.tools, probe.turn, probe.deadline, probe.trace.address)
+        self._is_connected = True
+        sock = await self.connections.open_socket(probe, self._check)
+        if not await self._negotiate_tls(sock, probe):
+            return await self.connections.attach(probe, sock, factory)
+        # asyncio does not compare the certificate with an empty name.
+        name = "" if self._sslmode == "verify-ca" else self._tls.tls_name(host)
+        return await self.connections.attach_with_tls(probe, sock, factory, self._tls, name)
+
+    async def _negotiate_tls(self, sock: socket.socket, probe: Probe) -> bool:
+        if self._sslmode == "disable":
+            return False
+        probe.trace.phase = Phase.WAIT
+        await self._loop.sock_sendall(sock, _SSL_REQUEST)
+        match await self._loop.sock_recv(sock, 1):
+            case b"S":
+                return True
+            case b"N" if self._sslmode == "prefer":
+                return False
+            case b"N":
+                raise AttemptFailed("starttls_refused", "the server does not offer TLS")
+            case b"":
+                raise AttemptFailed("connection_closed")
+        raise AttemptFailed("protocol_error", "not PostgreSQL's reply to a request for TLS")
+
+
+class Session:
+    """The statements of one probe."""
+
+    def __init__(self, connection: asyncpg.Connection) -> None:
+        self._connection = connection
+
+    async def read(self, query: str, seconds: float) -> str | None:
+        """Return the text of the first value. The server gives up by itself shortly after ``seconds``."""
+        limit_ms = int((max(seconds, 0) + HANG_UP_SECONDS) * 1000)
+        await self._connection.execute(
+            f"BEGIN READ ONLY; SET LOCAL statement_timeout = {limit_ms}; "
+            f"SET LOCAL idle_in_transaction_session_timeout = {limit_ms}"
+        )
+        row = await self._connection.fetchrow(query)
+        await self._connection.execute("ROLLBACK")
+        return _as_text(row[0]) if row else None
+
+    async def write_and_read(self, table: str, value: WrittenValue) -> bool:
+        """Commit a row, and return whether it can be read. It is deleted, as are those that earlier probes left."""
+        try:
+            try:
+                await self._insert(table, value)
+            except asyncpg.UndefinedTableError:
+                await self._create(table)
+                await self._insert(table, value)
+            own_row = f"FROM {table} WHERE owner = $1 AND token = $2"
+            token = await self._connection.fetchval(f"SELECT token {own_row}", value.owner, value.token)
+            await self._connection.execute(f"DELETE {own_row}", value.owner, value.token)
+        except asyncpg.InsufficientPrivilegeError as error:
+            raise AttemptFailed("write_not_permitted", f"it needs SELECT, INSERT and DELETE on {table}") from error
+        return bool(token == value.token)
+
+    async def _insert(self, table: str, value: WrittenValue) -> None:
+        await self._connection.execute(
+            f"WITH expired AS (DELETE FROM {table} WHERE owner = $1 AND expires_at < now()) "  # noqa: S608 -- validated
+            f"INSERT INTO {table} (owner, token, expires_at) VALUES ($1, $2, now() + $3::interval)",
+            value.owner,
+            value.token,
+            timedelta(seconds=value.keep_seconds),
+        )
+
+    async def _create(self, table: str) -> None:
+        columns = "owner text, token text, expires_at timestamptz NOT NULL, PRIMARY KEY (owner, token)"
+        another_location_was_first = (
+            asyncpg.DuplicateTableError,
+            asyncpg.DuplicateObjectError,
+            asyncpg.UniqueViolationError,
+        )
+        with contextlib.suppress(*another_location_was_first):
+            await self._connection.execute(f"CREATE TABLE IF NOT EXISTS {table} ({columns})")
+
+
+@contextlib.asynccontextmanager
+async def open_session(route: Route, login: Login) -> AsyncIterator[Session]:
+    """Log in for the duration of the block. Raises ``AttemptFailed``, with the server's message in the trace's body."""
+    trace, began, connection = route.probe.trace, monotonic(), None
+    try:
+        connection = await asyncpg.connect(
+            host="canary",  # the route ignores it
+            port=1,
+            user=login.user,
+            password=login.password or "",  # with None, asyncpg would send PGPASSWORD to whichever server this is
+            database=login.database or login.user,
+            ssl=False,
+            direct_tls=False,
+            target_session_attrs="any",
+            statement_cache_size=0,  # named statements fail behind PgBouncer
+            server_settings={"application_name": "fivenines"},
+            timeout=None,
+            loop=route,
+        )
+        yield Session(connection)
+        record_response_time(trace, began)
+    except asyncpg.PostgresError as error:
+        trace.phase, trace.body = Phase.SEMANTIC, str(error.args[0] if error.args else "").encode()
+        reason = next((reason for start, reason in _REASONS.items() if error.sqlstate.startswith(start)), None)
+        raise AttemptFailed(reason or ("query_failed" if connection else "login_refused"), error.sqlstate) from error
+    except (asyncpg.InterfaceError, asyncpg.InternalClientError) as error:
+        trace.body = str(error).encode()
+        is_lost = connection is not None and connection.is_closed()
+        raise AttemptFailed(
+            "connection_closed" if is_lost else "query_failed" if connection else "protocol_error"
+        ) from error
+    finally:
+        with contextlib.closing(route.connections):
+            if connection is not None:
+                await _log_out(connection)
+
+
+async def _log_out(connection: asyncpg.Connection) -> None:
+    """Let asyncpg cancel a running statement and end the session."""
+    try:
+        with contextlib.suppress(OSError, AttemptFailed, asyncpg.PostgresError, asyncpg.InterfaceError):
+            async with asyncio.timeout(HANG_UP_SECONDS):
+                await connection.close()
+    finally:
+        connection.terminate()
+
+
+def _as_text(value: object) -> str | None:
+    """Return a value as it is compared with ``expect``. An interval becomes its seconds."""
+    match value:
+        case None:
+            return None
+        case bool():
+            return str(value).lower()
+        case timedelta():
+            return str(value.total_seconds())
+        case bytes():
+            return value.decode(errors="replace")
+    return str(value)
