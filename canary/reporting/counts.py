@@ -72,7 +72,7 @@ class SeriesCounter:
         second.observations.append(observation)
 
     def warning(self, observation: Observation) -> None:
-        """Attach a warning to a success that was just counted."""
+        """Attach a warning, or a journey's step times, to a success that was just counted."""
         self._seconds[int(observation.at)].observations.append(observation)
 
     def _open(self, at: int) -> _SecondCounts:

@@ -123,8 +123,9 @@ class Recorder:
             stats.success(bucket, total_ms / 1000)
             bounds = self._latency_bounds.get(result.table)
             counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
-            if trace.warning is not None and self._admit_warning(result, trace.warning):
-                counter.warning(self._observation(msgspec.structs.replace(result, verdict=trace.warning), path))
+            if trace.steps or (trace.warning is not None and self._admit_warning(result, trace.warning)):
+                reported = msgspec.structs.replace(result, verdict=trace.warning or verdict)
+                counter.warning(self._observation(reported, path))
             if self._counts.is_full:
                 self._flush_now()
             return True

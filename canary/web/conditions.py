@@ -136,7 +136,7 @@ def _check_types(condition: Condition, right: str) -> None:
     if isinstance(wanted, _OtherPath) or PLACEHOLDER.fullmatch(right):
         return
     if condition.operator == "in" and not (isinstance(wanted, list) and wanted):
-        raise ValueError(f"write a list after in, such as [ok, warm], not {right}; quote the whole condition in YAML")
+        raise ValueError(f"write a list after in, such as [ok, warm], not {right}")
     if condition.operator in _ORDERS and _as_number(wanted) is None:
         raise ValueError(f"write a number without a unit after {condition.operator}, or $.PATH, not {right}")
     if condition.of_length and condition.operator not in (*_ORDERS, "in") and type(wanted) is not int:
@@ -164,7 +164,9 @@ def _parse_value(text: str) -> object:
         return json.loads(text, parse_constant=str, parse_float=_finite)
     except (json.JSONDecodeError, RecursionError):
         pass
-    if text.startswith("[") and text.endswith("]"):
+    if text.startswith("[") and not text.endswith("]"):
+        raise ValueError(f"the list {text} does not end; quote the whole condition, since YAML splits it at a comma")
+    if text.startswith("["):
         return _parse_list(text[1:-1].strip())
     if re.fullmatch(r"'[^']*'", text):
         return text[1:-1]

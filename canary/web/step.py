@@ -3,10 +3,10 @@
 import json
 import re
 from collections.abc import Sequence
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 from urllib.parse import urljoin, urlsplit
 
-from pydantic import AfterValidator, BeforeValidator, Field, JsonValue
+from pydantic import AfterValidator, BeforeValidator, Field, JsonValue, model_validator
 
 from canary.config.checks import Line
 from canary.web.keep import KeptSource
@@ -57,6 +57,12 @@ class Step(HttpRequest):
     def needs_whole_body(self) -> bool:
         """True if an expectation or a kept value cannot be decided by the start of the body."""
         return super().needs_whole_body or any(source.reads_body for source in self.keep.values())
+
+    @model_validator(mode="after")
+    def _check_kept_values(self) -> Self:
+        if self.method == "HEAD" and any(source.reads_body for source in self.keep.values()):
+            raise ValueError("the response to HEAD has no body to keep a value from; write get: URL")
+        return self
 
     def placeholders(self) -> set[str]:
         """Return the names of the values that the step uses."""

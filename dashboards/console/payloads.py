@@ -185,6 +185,14 @@ class ServerVerdict(msgspec.Struct, frozen=True, kw_only=True):
     detail: str = ""
 
 
+class Step(msgspec.Struct, frozen=True, kw_only=True):
+    """One step of a journey's run. ``state`` is ``ok``, ``failed`` or ``skipped``."""
+
+    label: str
+    state: str = "ok"
+    ms: float = 0.0
+
+
 class ExampleAttempt(msgspec.Struct, frozen=True, kw_only=True):
     """One failed attempt. ``asked`` describes the request, and ``body`` is the start of the response's."""
 
@@ -200,6 +208,8 @@ class ExampleAttempt(msgspec.Struct, frozen=True, kw_only=True):
     asked: str | None = None
     body: str | None = None
     headers: dict[str, str] | None = None
+    redirected_to: str | None = None
+    steps: list[Step] | None = None
 
 
 class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):
@@ -378,6 +388,14 @@ class ZoneCell(msgspec.Struct, frozen=True, kw_only=True):
     bad: int = 0
 
 
+class JourneyRun(msgspec.Struct, frozen=True, kw_only=True):
+    """The steps of one run of a journey."""
+
+    at: float
+    location: str = ""
+    steps: list[Step] = []
+
+
 class Check(msgspec.Struct, frozen=True, kw_only=True):
     """One check of a service."""
 
@@ -385,6 +403,7 @@ class Check(msgspec.Struct, frozen=True, kw_only=True):
     interval_seconds: float = 0.0
     timeout_seconds: float = 0.0
     results: list[CheckResult] = []
+    latest_run: JourneyRun | None = None
 
 
 class Service(msgspec.Struct, frozen=True, kw_only=True):

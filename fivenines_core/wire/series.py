@@ -48,8 +48,8 @@ class Reading:
     """One observer's integer counts for one series in the UTC second ``at``.
 
     ``failures`` holds the full observations behind the bad and excluded counts (canaries only; empty for servers). It
-    also holds successes that came with a warning, which are reported to people but are not failures. ``latency`` has
-    ``len(LATENCY_BOUNDS_MS) + 1`` buckets and covers successes only; empty means not measured.
+    also holds successes that came with a warning, or with a journey's step times; these are not failures.
+    ``latency`` has ``len(LATENCY_BOUNDS_MS) + 1`` buckets and covers successes only; empty means not measured.
     """
 
     series: Series

@@ -11,7 +11,7 @@ MAX_LABEL_BYTES = 600
 """For all labels together, which leaves room among the attributes for the failed step's response."""
 
 StepState = Literal["ok", "failed", "skipped"]
-_LINE = re.compile(r"(ok|failed|skipped) (\d{1,9}) (.+)")
+_LINE = re.compile(r"(ok|failed|skipped) (\d{1,9}(?:\.\d)?) (.+)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,12 +24,12 @@ class TimedStep:
 
 
 def encode_steps(steps: Sequence[TimedStep]) -> str:
-    """Return one line for each step, such as ``ok 12 GET /login``. Long labels are shortened to fit."""
+    """Return one line for each step, such as ``ok 12.5 GET /login``. Long labels are shortened to fit."""
     labels = [step.label for step in steps]
     while len(msgspec.json.encode(labels)) > MAX_LABEL_BYTES and (longest := max(map(len, labels))) > 2:
         limit = longest * 4 // 5
         labels = [label if len(label) <= limit else f"{label[: limit - 1]}…" for label in labels]
-    return "\n".join(f"{step.state} {step.ms:.0f} {label}" for step, label in zip(steps, labels, strict=True))
+    return "\n".join(f"{step.state} {step.ms:.1f} {label}" for step, label in zip(steps, labels, strict=True))
 
 
 def decode_steps(text: str) -> tuple[TimedStep, ...]:

@@ -6,6 +6,7 @@ its counts: ``canary``, ``server`` or ``customer``. A service is identified by i
 
 from collections import defaultdict
 from collections.abc import Iterator
+from dataclasses import asdict
 from typing import Any
 
 import numpy as np
@@ -66,6 +67,7 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, An
                 result = (RESULTS.index("failing" if vote.is_down else "ok") if is_recent else 0, vote.last_at)
                 latest[check_id][location] = max(result, latest[check_id].get(location, result))
     for check in service.checks.values() if service else ():
+        run = evaluator.checks.journey_runs.latest(check.id)
         yield {
             "id": check.id,
             "interval_seconds": check.interval_seconds,
@@ -74,7 +76,7 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, An
                 {"location": location, "state": RESULTS[rank], "at": last_at}
                 for location, (rank, last_at) in sorted(latest[check.id].items())
             ],
-        }
+        } | ({"latest_run": asdict(run)} if run else {})
 
 
 def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> list[int]:

@@ -9,6 +9,7 @@ from cfa.config import CfaConfig
 from cfa.detectors.checks.alert import Alert, Failure
 from cfa.detectors.checks.describe import IncidentWriter
 from cfa.detectors.checks.groups import GroupsState, IncidentGroups
+from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
@@ -54,6 +55,7 @@ class CheckDetector:
             triage,
             IncidentWriter(config.region, config.inventory, self._objective, self._still_healthy),
         )
+        self.journey_runs = JourneyRuns(owners)
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
         """The monitors that are not quiet."""
@@ -91,6 +93,8 @@ class CheckDetector:
 
     def _ingest(self, subject: Subject, reading: Reading, host: str, at: float) -> None:
         monitor, is_planned = self.monitor(subject.service), reading.series.level is Level.ATTEMPT
+        if reading.failures:
+            self.journey_runs.record(subject.check, subject.location, reading.failures, at)
         if successes := reading.counts.get(Outcome.SUCCESS):
             second = float(min(reading.at, int(at)))
             monitor.record_successes(subject, host, second, successes, is_planned=is_planned, now=at)

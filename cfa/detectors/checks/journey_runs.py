@@ -1,0 +1,39 @@
+"""Remember the step times of each journey's latest run, for the service's page (pure).
+
+They decide nothing, so snapshots leave them out: after a restart, the next run brings them back.
+"""
+
+from collections.abc import Container, Iterable
+from dataclasses import dataclass
+
+from fivenines_core.wire.attributes import STEPS
+from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.steps import TimedStep, decode_steps
+
+
+@dataclass(frozen=True, slots=True)
+class JourneyRun:
+    """One attempt of a journey, which started at the UTC time ``at``."""
+
+    at: float
+    location: str
+    steps: tuple[TimedStep, ...]
+
+
+class JourneyRuns:
+    """The latest run of each of the configured ``checks`` that has steps."""
+
+    def __init__(self, checks: Container[str]) -> None:
+        self._checks = checks
+        self._latest: dict[str, JourneyRun] = {}
+
+    def record(self, check: str, location: str, observations: Iterable[Observation], now: float) -> None:
+        """Keep the newest of the observations that have steps. A spool may deliver older ones later."""
+        for observation in observations if check in self._checks else ():
+            text, at = (observation.attributes or {}).get(STEPS), min(observation.at, now)
+            if text and (check not in self._latest or at >= self._latest[check].at):
+                self._latest[check] = JourneyRun(at, location, decode_steps(text))
+
+    def latest(self, check: str) -> JourneyRun | None:
+        """Return the check's latest run, if it is a journey."""
+        return self._latest.get(check)
