@@ -15,6 +15,12 @@ defaults:
   every: null                       # interval between probes of a check; null: canary.cadence_seconds
   within: null                      # timeout of a check; null: canary.deadline_seconds
   ca_file: null                     # verifies https:// and tls:// checks; null: the system's CAs
+  verify: true                      # false: accept any certificate
+  min_days: null                    # a certificate with fewer days left opens a ticket; null: 14
+  follow: null                      # follow redirects: true, or their maximum number; null: a redirect fails
+  ip: null                          # 4, 6, prefer-4 or prefer-6; null: both
+  proxy: null                       # e.g. http://proxy.example:3128 or socks5://10.0.0.2:1080
+  proxy_password_file: null         # the password of the proxy's user
   excerpt: true                     # whether a failure carries the start of the response and a few headers
   page_after: null                  # how long checks must fail before they page; null: follows from the objective
   quorum: null                      # how many locations must see a check fail; null: most of them

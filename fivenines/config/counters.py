@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
+from canary.config.names import host_and_port
 from collector.config.scrape import CountedRequests
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines_core.model.masking import path_fingerprint, without_secrets
@@ -85,7 +86,7 @@ def counter_settings(
     targets = [
         {
             "name": _target_name(service, url),
-            "zone": zone or zone_of.get(urlsplit(url).hostname or "", ""),
+            "zone": zone or _zone_of_server(url, zone_of),
             "role": "server",
             "url": url,
         }
@@ -101,6 +102,13 @@ def counter_settings(
         "asked": sorted(set(probed_paths)),
         **counter_fields,
     }
+
+
+def _zone_of_server(url: str, zone_of: Mapping[str, str]) -> str:
+    """Return the zone of the address with the URL's host and port, or else of the first with its host."""
+    parts = urlsplit(url)
+    zones = (zone for address, zone in zone_of.items() if host_and_port(address, 0)[0] == parts.hostname)
+    return zone_of.get(parts.netloc) or next(zones, "")
 
 
 def _target_name(service: str, url: str) -> str:

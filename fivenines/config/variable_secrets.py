@@ -7,9 +7,9 @@ from urllib.parse import unquote
 from fivenines.config.variables import Use
 from fivenines_core.model.masking import SECRET_NAME, Secret
 
-MIN_UNNAMED_CHARS = 8
-"""A value this long is masked everywhere, whatever its name. A shorter one, such as ``en``, only in its own URL."""
-
+_POSSIBLE_SECRET = re.compile(r"(?is).{8,}|(?=.*[a-z])(?=.*\d).{3,}")
+"""Such a value is masked everywhere, whatever its name. Another, such as ``prod`` or ``200``, only in its own URL."""
+_ABBREVIATED_NAME = re.compile(r"(?i)(^|_)(pw|pin|otp)($|_)")
 _PUBLIC_KEY = re.compile(
     r"name|service|title|owner|runbook|needs|objective|every|within|slow|limit|page_after|remind|grace|cron|to|from"
     r"|server|table|profile|replicas|addresses|include|(\w+_)?(files?|dir|hosts?|ports?|zones?|region|seconds|ms|days)"
@@ -29,29 +29,31 @@ def secrets_of(use: Use, text: str) -> Iterator[Secret]:
     settings = keys[-2:] if keys[-2:-1] in (["zones"], ["header_files"]) else keys[-1:]
     if not use.value or (not is_free and any(map(_PUBLIC_KEY.fullmatch, settings))):
         return
-    is_named = any(map(SECRET_NAME.search, (use.name, *keys[-1:])))
-    if not _SECRET_URL_KEYS.isdisjoint(keys):
-        yield Secret(use.value)
-    if url := _URL.fullmatch(text):
-        yield from _url_secrets(url, len(use.before), len(use.before) + len(use.value), is_named=is_named)
-    elif is_named or len(use.value) >= MIN_UNNAMED_CHARS:
+    names = (use.name, *keys[-1:])
+    is_named = any(SECRET_NAME.search(name) or _ABBREVIATED_NAME.search(name) for name in names)
+    is_secret = is_named or bool(_POSSIBLE_SECRET.fullmatch(use.value))
+    url = _URL.fullmatch(text)
+    if url:
+        yield from _url_secrets(url, use, is_secret=is_secret)
+    if (is_secret and not url) or not _SECRET_URL_KEYS.isdisjoint(keys):
         yield Secret(use.value)
 
 
-def _url_secrets(url: re.Match[str], start: int, end: int, *, is_named: bool) -> Iterator[Secret]:
-    """Yield the secrets between ``start`` and ``end``. A host is one only if the variable's name says so."""
+def _url_secrets(url: re.Match[str], use: Use, *, is_secret: bool) -> Iterator[Secret]:
+    """Yield the secrets in the parts of a URL that ``use`` filled. A host is one only if the variable's name says so."""
+    start, end = len(use.before), len(use.before) + len(use.value)
     for part in ("login", "host", "path", "query"):
         begin = max(start, url.start(part))
         value = url.string[begin : min(end, url.end(part))] if url[part] else ""
-        is_whole_value = len(value) == end - start
-        if part == "login" and value:
+        if not value.strip("/"):
+            continue
+        if part == "login":
             password = value.partition(":")[2] or value
-            is_user = url.string[begin + len(value)] == ":" and not is_named
+            is_user = url.string[begin + len(value)] == ":" and not is_secret
             yield from () if is_user else (Secret(password), Secret(unquote(password)))
         elif part == "host":
-            yield from (Secret(value),) if is_named and is_whole_value else ()
-        elif value.strip("/"):
+            yield from (Secret(re.sub(r":\d+$", "", value)),) if "secret" in use.name.lower() else ()
+        else:
             before = url.string[url.start("host") : begin] + "/" * value.startswith("/")
             yield Secret(value.removeprefix("/"), after=before)
-            if is_whole_value and (is_named or len(value) >= MIN_UNNAMED_CHARS):
-                yield Secret(value)
+            yield from (Secret(value),) if is_secret and value == use.value and not value.startswith("/") else ()

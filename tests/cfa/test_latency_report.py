@@ -97,3 +97,10 @@ async def test_the_page_names_share_and_promise(world: World) -> None:
     page = render(await report_of(world, objectives=SLOW))
     assert ">98.50 %</td><td>99 % within 500 ms</td>" in page
     assert "<h3>Latency</h3>" not in render(await report_of(world))
+
+
+async def test_a_limit_between_the_standard_bounds_takes_the_place_of_the_next(world: World) -> None:
+    await world.hear([answers(900, 100)])
+    report = await report_of(world, objectives={"slow": {"shop": {"limit_ms": 300}}})
+    assert told(report) == {("shop", "canary"): (1000, 100, "breach")}
+    assert report.latency[0].limit_ms == 300

@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 
 from canary.client.classify import OUTCOMES
 from fivenines.cli import app
+from fivenines_core.model.masking import forget_secrets
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from tests.ports import free_port
@@ -130,3 +131,15 @@ def test_a_check_that_cannot_run_is_a_configuration_problem(tmp_path, monkeypatc
     assert done.exit_code == 2
     assert done.stderr.startswith("fivenines.yaml:3: services.shop.0: ")
     assert "FAILS" not in done.stdout
+
+
+def test_destinations_deliver_with_secrets_from_variables(tmp_path, monkeypatch):
+    with site() as slack, site() as pagerduty:
+        monkeypatch.setenv("SLACK", slack.url("/services/swordfish"))
+        monkeypatch.setenv("KEY", "R0UT1NG")
+        notify = [{"slack": "${SLACK}"}, {"pagerduty": {"routing_key": "${KEY}", "url": pagerduty.url()}}]
+        done = ask(tmp_path, json.dumps({"notify": notify, "cfa": {"data_dir": str(tmp_path)}}))
+    forget_secrets()
+    assert done.exit_code == 0, done.output
+    assert slack.posts
+    assert {body["routing_key"] for _, body in pagerduty.posts} == {"R0UT1NG"}

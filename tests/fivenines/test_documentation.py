@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from fivenines.config import Config, parse
+from fivenines.config.origin import Purpose
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglob("*.md"))]
@@ -70,7 +71,7 @@ def test_every_example_of_the_configuration_loads(where: str, tmp_path: Path, mo
     (tmp_path / "slo").mkdir()
     for table in ("orders", "defaults"):
         (tmp_path / "slo" / f"{table}.yaml").write_text(SLO.replace("TABLE", table), encoding="utf-8")
-    parse(EXAMPLES[where], where)
+    parse(EXAMPLES[where], where, Purpose(needs=()))  # without its variables
 
 
 def test_there_are_examples() -> None:

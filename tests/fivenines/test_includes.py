@@ -6,6 +6,9 @@ import pytest
 
 from fivenines.config import ConfigError, load
 from fivenines.embedded.config_files import SECTIONS, find_problems
+from fivenines.embedded.reload_socket import ReloadRequest
+from fivenines.embedded.reloading import Reloader
+from tests.fivenines.test_inventory import _RecordingRunner
 
 
 @pytest.fixture
@@ -78,3 +81,19 @@ def test_extension_keys_hold_anchors(files):
     assert [(check.name, check.cadence_seconds, check.headers) for check in config.canary.checks] == [
         ("x-ray", 9, {"X-A": "b"})
     ]
+
+
+async def test_a_reload_sees_changed_and_new_files(files):
+    reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
+    files("include: d/*.yaml", d_a="services: {a: 'tcp://a:2'}", d_b="services: {b: {url: 'tcp://b:1', within: 500}}")
+    runner = _RecordingRunner({"canary"})
+    outcome = await reloader._handle_request(runner, ReloadRequest())
+    assert [check.target for check in runner.started["canary"].canary.checks] == ["a:2", "b:1"]
+    assert "warning: etc/d/b.yaml:1: services.b.within" in str(outcome)
+
+
+async def test_a_reload_refuses_a_check_that_cannot_run(files):
+    reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
+    files("include: d/*.yaml", d_b="services:\n  b: {kind: python, probe: nowhere}")
+    outcome = await reloader._handle_request(_RecordingRunner({"canary"}), ReloadRequest())
+    assert outcome.problems[0].startswith("etc/d/b.yaml:2: services.b: ")

@@ -111,6 +111,22 @@ def test_values_stay_out_of_names_and_summaries(env):
     assert without_secrets("no route /swordfish/cart, en route") == "no route /***/cart, en route"
 
 
+@pytest.mark.parametrize(
+    ("name", "value", "is_masked"),
+    [
+        ("A", "hunter2", True),
+        ("A", "swordfish", True),
+        ("PIN", "1234", True),
+        ("A", "prod", False),
+        ("A", "200", False),
+    ],
+)
+def test_a_value_that_could_be_secret_is_masked_where_a_service_repeats_it(env, name, value, is_masked):
+    env(**{name: value})
+    parse(f"services:\n  shop:\n    post: https://shop.example/\n    body: a=${{{name}}}\n", "f.yaml")
+    assert without_secrets(f"unknown: {value}") == f"unknown: {'***' if is_masked else value}"
+
+
 def test_a_password_in_a_url_is_escaped_and_masked(env):
     env(PASSWORD="a/b#c@d")
     source = Source("services:\n  db: postgres://me:${PASSWORD}@db.example/\n", "f.yaml", Purpose())
