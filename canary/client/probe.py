@@ -17,7 +17,7 @@ from canary.client.network import Network
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.tls import ssl_context
-from canary.client.trace import Trace
+from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
@@ -107,6 +107,8 @@ class Probe:
         """Upgrade a stream to ``host`` to TLS, and record the handshake's time and the certificates' expiry."""
         context = ssl_context(settings, alpn)
         self.trace.phase = Phase.TLS
+        if writer._reader._buffer:  # type: ignore[attr-defined]  # the handshake would not see these bytes, and hang
+            raise AttemptFailed("tls_error", "the server sent plain text instead")
         began = monotonic()
         await writer.start_tls(context, server_hostname=settings.tls_name(host))
         self.trace.tls_ms = (monotonic() - began) * 1000

@@ -56,6 +56,12 @@ def test_dialogues(tmp_path, *, protocol, greeting, command, reply, detail):
     assert (reason(trace), trace.verdict and trace.verdict.detail) == ("starttls_refused" if detail else "ok", detail)
 
 
+def test_a_greeting_without_starttls_is_a_failed_handshake(tmp_path):
+    with serving(lambda sock: (sock.sendall(b"220 ready\r\n"), sock.recv(4096), sock.recv(4096))) as port:
+        check = check_of(f"tls://127.0.0.1:{port}", ca_file=issue(tmp_path, "mail").file)
+        assert {reason(trace) for trace in asyncio.run(attempts(check, 20))} == {"tls_error"}
+
+
 def test_the_protocol_sets_the_default_port():
     assert [check_of("tls://mail.test", starttls=name).port for name in ("smtp", "postgres", None)] == [25, 5432, 443]
 
