@@ -21,6 +21,7 @@ from cfa.api.gate import GateApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.operators import OperatorApi
 from cfa.api.parameters import parse_timestamp
+from cfa.api.pings import PingApi
 from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.services.metrics import service_metrics
 from cfa.api.status_page import StatusPageApi
@@ -33,6 +34,7 @@ from cfa.messages.view import incident_view
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.ping import PING_PATH
 
 logger = logging.getLogger("cfa.api")
 
@@ -49,7 +51,7 @@ def build_access(config: CfaConfig) -> AccessPolicy:
 
 
 class Api:
-    """The HTTP API. Only the operator routes (:mod:`cfa.api.operators`) change the engine or the database."""
+    """The HTTP API. Only operators' actions and the pings of jobs change the engine or the database."""
 
     def __init__(
         self,
@@ -85,6 +87,7 @@ class Api:
         app.router.add_get("/v1/gate", self.gate.get)
         self.services.add_routes(app.router)
         self.operators.add_routes(app.router)
+        PingApi(self._engine.config.jobs, self._engine.pings).add_routes(app.router)
         app.router.add_get("/ready", self.ready)
         app.router.add_get("/metrics", self.metrics)
         return app
@@ -99,6 +102,8 @@ class Api:
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Check access and read the request body. This runs before ``_limit``, so a slow sender occupies no slot."""
         try:
+            if request.path == PING_PATH:  # it checks the job's token
+                return await handler(request)
             self._access.check(request)
             if request.method not in READ_METHODS and request.match_info.http_exception is None:
                 await self.operators.admit(request)
@@ -110,6 +115,8 @@ class Api:
     @web.middleware
     async def _limit(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Limit the number of concurrent requests, and turn errors into JSON responses."""
+        if request.path == PING_PATH:  # pings have their own queue, because many jobs report in the same second
+            return await handler(request)
         if self._in_flight >= MAX_CONCURRENT_REQUESTS:
             self.refused["busy"] += 1
             return _error_response(503, "busy: try again in a second")

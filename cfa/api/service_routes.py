@@ -36,7 +36,7 @@ class ServicesApi:
 
     def __init__(self, engine: Engine, store: StateStore, health: Callable[[], dict[str, Any]]) -> None:
         self._engine, self._store, self._health = engine, store, health
-        self.catalogue = ServiceCatalogue(engine.config.services)
+        self.catalogue = ServiceCatalogue(engine.config.listed_services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
         self._stored_blips: tuple[float, dict[str, Incident]] | None = None
 

@@ -292,6 +292,11 @@ class CfaConfig(Frozen):
         return load_burn_rate_rules(self.burn_rate_rules)
 
     @property
+    def listed_services(self) -> tuple[str, ...]:
+        """The services that are listed even before their first result or ping."""
+        return tuple(dict.fromkeys((*self.services, *self.jobs)))
+
+    @property
     def report_zone(self) -> str:
         """The time zone of every report's weeks and days."""
         return self.report.time_zone if self.report else self.time_zone

@@ -15,7 +15,8 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Any, Self
 
@@ -25,8 +26,10 @@ from cfa.config import CfaConfig
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
+from cfa.detectors.rules.job_state import JobState
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue, ActionResult
+from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, close_orphans, responding_cells
 from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.feeds.merged_feed import MergedFeed
@@ -94,6 +97,7 @@ class Engine:
         self._store = store
         self._feed = feed
         self._actions = ActionQueue(evaluator)
+        self.pings = PingQueue(evaluator, self._actions.queued, clock)
         self._merged_feed = feed if isinstance(feed, MergedFeed) else None
         self._planner = planner
         self._clock = clock
@@ -140,6 +144,7 @@ class Engine:
             engine = cls(
                 config, store, feed, factory(config), Planner(routes, config.region, config.inventory), **clocks
             )
+        engine.evaluator.jobs.load_newer(await store.run(store.job_states, config.jobs))
         engine._committed_cursor = await store.run(store.committed_cursor)
         if engine._merged_feed is not None:
             engine._merged_feed.resume(engine.cursor, engine._received_at)
@@ -186,7 +191,9 @@ class Engine:
 
     @property
     def is_receiving(self) -> bool:
-        """True if a feed entry has arrived within ``RECEIVING_SECONDS``."""
+        """True if a feed entry has arrived within ``RECEIVING_SECONDS``, or if only pings are expected and accepted."""
+        if not self.config.inventory.expects_results:
+            return self.pings.is_listening
         return self.last_entry_at is not None and self._monotonic() - self.last_entry_at <= RECEIVING_SECONDS
 
     async def run(self) -> None:
@@ -194,6 +201,7 @@ class Engine:
         failures = 0
         try:
             await self._commit_replayed()
+            await self._step_jobs()
             while True:
                 try:
                     entries = await self._read()
@@ -215,9 +223,9 @@ class Engine:
 
     async def _read(self) -> list[FeedEntry]:
         """Return the next entries, ticking the evaluator every second while waiting for them."""
-        read_task = asyncio.ensure_future(
-            self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=WAIT_SECONDS),
-        )
+        # With only jobs, no entry ends the first wait, and until it ends the collector is not known to work.
+        wait = WAIT_SECONDS if self._feed_since is not None or self.config.inventory.expects_results else 0.0
+        read_task = asyncio.ensure_future(self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=wait))
         try:
             while not await self._wait_for_entries(read_task, TICK_SECONDS):
                 await self._tick()
@@ -226,7 +234,7 @@ class Engine:
             read_task.cancel()
 
     async def _wait_for_entries(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
-        """Wait up to ``seconds`` for entries, applying any operator actions. Return whether the entries arrived."""
+        """Wait up to ``seconds`` for entries, applying operator actions and pings. Return whether they arrived."""
         action_queued = asyncio.ensure_future(self._actions.queued.wait())
         try:
             futures: set[asyncio.Future[Any]] = {action_queued} if reading is None else {action_queued, reading}
@@ -235,6 +243,7 @@ class Engine:
             action_queued.cancel()
         if self._actions.queued.is_set():
             await self._apply_queued_actions()
+        await self._step_jobs()
         return reading is not None and reading.done()
 
     async def _back_off(self, seconds: float) -> None:
@@ -299,6 +308,21 @@ class Engine:
             )
         return validate_incident_action(action, incident) if action.kind in ANNOTATIONS else unknown
 
+    async def _step_jobs(self) -> None:
+        """Apply pings and check the deadlines of jobs, unless a replay has yet to reach the stored state."""
+        has_jobs = self.config.jobs or self.evaluator.jobs.open
+        if not has_jobs or self.cursor < self._committed_cursor or self._actions.is_replaying:
+            return
+        await self.pings.step(self._save_jobs)
+        if not self.config.inventory.expects_results:  # no entry will set the clock, or prompt the search for orphans
+            self._clock_anchor = (self._clock(), self._monotonic())
+            await self._close_orphans()
+
+    async def _save_jobs(self, events: list[IncidentEvent], pinged: Mapping[str, JobState]) -> None:
+        self._uncommitted = True
+        await self._committer.commit(events, lambda: replace(self._build_commit(bool(events)), jobs=pinged))
+        self._uncommitted = False
+
     async def _tick(self) -> None:
         """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
         self._uncommitted = True
@@ -313,8 +337,7 @@ class Engine:
             events = await self._step_all(entries)
             await self._save(events, snapshot=self._snapshot_due())
             self._uncommitted = False
-        if not self._orphans_closed and entries and self.cursor >= self._committed_cursor:
-            self._orphans_closed = True
+        if entries and self.cursor >= self._committed_cursor:
             await self._close_orphans()
 
     async def _step_all(self, entries: list[FeedEntry]) -> list[IncidentEvent]:
@@ -374,6 +397,9 @@ class Engine:
 
     async def _close_orphans(self) -> None:
         """Close and notify stored open incidents that the evaluator does not know because its snapshots were lost."""
+        if self._orphans_closed:
+            return
+        self._orphans_closed = True
         stored = await self._store.run(self._store.open_incidents)
         events = close_orphans(stored, [*self.evaluator.incidents(), *self.counter_incidents()], self.now())
         if events:

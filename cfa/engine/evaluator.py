@@ -14,6 +14,7 @@ in the same order therefore give the same events with the same incident ids, and
 pages nobody twice.
 """
 
+from collections.abc import Iterable
 from dataclasses import asdict, replace
 from math import ceil
 from typing import Self
@@ -47,6 +48,7 @@ from cfa.statistics.evidence import shared_threshold
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.ping import Ping
 from fivenines_core.wire.series import FeedEntry
 
 
@@ -143,6 +145,23 @@ class Evaluator(EvaluatorState):
             [*self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS), *self._update_blindness(at)], at
         )
 
+    def step_jobs(self, pings: Iterable[tuple[str, Ping]], at: float) -> list[IncidentEvent]:
+        """Apply the pings of jobs, each with its service, and check their deadlines. No replay repeats this."""
+        events = [event for service, ping in pings for event in self.jobs.receive(service, ping, at)]
+        events += self.jobs.evaluate(at)
+        if not self.config.inventory.expects_results:
+            events += self._forget_canaries(at)
+        return [self.triage.process_event(event) for event in events]
+
+    def _forget_canaries(self, at: float) -> list[IncidentEvent]:
+        """Stop waiting for canaries once only jobs are left. No entry will arrive to close their incidents."""
+        if self.canary_at is None:
+            return []
+        self.at, self.canary_at = max(self.at, at), None
+        self.observers.zones, self.observers.last_seen_at = {}, {}
+        stale = [incident.id for incident in self.incidents() if incident.state == "open" and not incident.job]
+        return [event for incident_id in stale for event in self._resolve(incident_id, NO_LONGER_WATCHED)]
+
     def check_action(self, action: OperatorAction, at: float) -> ActionRejection | None:
         """Return the reason why an action cannot be applied now, or None if it can."""
         known = {incident.id: incident for incident in self.incidents()}
@@ -165,6 +184,7 @@ class Evaluator(EvaluatorState):
         if events:
             self._reset_after_close()
         events += self.checks.resolve(incident_id, reason, self.at)
+        events += self.jobs.resolve(incident_id, reason, self.at)
         for key in [key for key, incident in self.rule_incidents.open.items() if incident.id == incident_id]:
             events += self.rule_incidents.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
@@ -183,6 +203,8 @@ class Evaluator(EvaluatorState):
         ]
         incidents += [
             *self.checks.incidents(),
+            *self.jobs.open.values(),
+            *self.jobs.closed.values(),
             *self.rule_incidents.open.values(),
             *self.rule_incidents.closed,
             *(incident for detector in self.counter_detectors for incident in detector.incidents.all_incidents),
@@ -216,10 +238,9 @@ class Evaluator(EvaluatorState):
     def overview(self, at: float) -> dict[str, object]:
         """Return the fields of the status that need no counting: data age, alarm state and server health."""
         age = None if self.canary_at is None else max(0.0, at - self.canary_at)
-        blind = age is None or age > BLIND_SECONDS
-        state = (
-            "INSUFFICIENT_DATA" if blind else "ALARM" if self.canaries.open or self.checks.groups.state.open else "OK"
-        )
+        blind = (age is None or age > BLIND_SECONDS) and self.config.inventory.expects_results
+        is_failing = self.canaries.open or self.checks.groups.state.open or self.jobs.open
+        state = "INSUFFICIENT_DATA" if blind else "ALARM" if is_failing else "OK"
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
 
     def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:

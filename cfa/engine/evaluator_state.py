@@ -14,12 +14,14 @@ from cfa.config.policy import (
     REDUCED_REDUNDANCY_THRESHOLDS,
     PageThresholds,
 )
+from cfa.delivery.routes import Routes
 from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
 from cfa.detectors.rules.archive import StalledArchiveDetector
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
+from cfa.detectors.rules.jobs import JobDetector
 from cfa.detectors.rules.refused_canaries import RejectedCanariesDetector
 from cfa.detectors.rules.stale_replicas import StaleReplicaDetector
 from cfa.detectors.store.detector import CanaryDetector
@@ -49,6 +51,7 @@ class EvaluatorState:
     Detectors:
     * ``canaries``: opens incidents from failed probes of DynamoDB tables.
     * ``checks``: opens incidents from the results of checks, for one service at a time.
+    * ``jobs``: opens incidents from the pings that jobs send, or fail to send.
     * ``counters`` and ``slow``: open incidents from the failed and the slow requests that servers and customers count.
     * ``triage``: applies silences, maintenance windows and acknowledgements to the incidents of all detectors.
 
@@ -75,8 +78,9 @@ class EvaluatorState:
         """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._indexed_path_count = 0
         counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
-        self.triage = Triage(self._widen_scope, self._counter_causes, self._is_failing, config.inventory)
+        self.triage = Triage(self._widen_scope, self._causes, self._is_failing, config.inventory)
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
+        self.jobs = JobDetector(config.inventory, self.triage, Routes.from_config(config.destinations, config.routes))
         self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
         self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage) if slow else None
@@ -105,6 +109,8 @@ class EvaluatorState:
         return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
 
     def _is_failing(self, incident: Incident, since: float) -> bool:
+        if incident.job:
+            return self.jobs.is_failing(incident, since)
         return not incident.affected or self.checks.is_failing(incident, since)
 
     def _burn_severity_of(self, service: str) -> Severity | None:
@@ -115,8 +121,10 @@ class EvaluatorState:
         levels = burn_rate_severities(statistics.windows, np.array(statistics.allowed_by_node), self.config.burn_rates)
         return SEVERITY_ORDER[level] if (level := int(levels[node].max())) else None
 
-    def _counter_causes(self, incident: Incident, at: float) -> list[str]:
-        """Return the ids of the request-counter incidents that already explain ``incident``."""
+    def _causes(self, incident: Incident, at: float) -> list[str]:
+        """Return the ids of the incidents that already explain ``incident``."""
+        if incident.job:
+            return self.jobs.explaining_ids(incident)
         return [cause for detector in self.counter_detectors for cause in detector.explaining_ids(incident, at)]
 
     def _widen_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:

@@ -31,6 +31,11 @@ class ActionQueue:
         """Load the stored actions that the evaluator's snapshot does not include."""
         self._to_replay = deque(sorted(stored, key=lambda recorded: recorded.number))
 
+    @property
+    def is_replaying(self) -> bool:
+        """True while stored actions wait to be replayed."""
+        return bool(self._to_replay)
+
     def replay(self, before: int) -> list[IncidentEvent]:
         """Replay the stored actions that came before the feed entry with cursor ``before``, and return their events.
 

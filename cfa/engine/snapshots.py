@@ -46,7 +46,7 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
         **{name: getattr(evaluator.statistics, name) for name in ("windows", "matrix", "evidence", "attempts")},
-        **{name: getattr(evaluator, name) for name in ("servers", "versions", "checks")},
+        **{name: getattr(evaluator, name) for name in ("servers", "versions", "checks", "jobs")},
         "joins": evaluator.request_outcomes,
         "others": evaluator.rule_incidents,
         "durability": evaluator.stalled_archive,
@@ -100,7 +100,9 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     """Shift every time in the evaluator's state back by ``seconds``."""
     state = msgspec.msgpack.decode(dump(evaluator))
     ring_buffers = {name: state.pop(name) for name in ("windows", "matrix")}
-    _load_state(evaluator, shift_timestamps(state, seconds) | ring_buffers)
+    shifted = shift_timestamps(state, seconds)
+    shifted["jobs"]["jobs"] = state["jobs"]["jobs"]  # schedules follow the calendar
+    _load_state(evaluator, shifted | ring_buffers)
     for detector in evaluator.counter_detectors:
         detector.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
     evaluator.statistics.windows.set_back(seconds)
@@ -114,7 +116,7 @@ def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
     Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
-    state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}, "checks": {}} | state
+    state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}, "checks": {}, "jobs": {}} | state
     state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], max(state["heard_at"].values(), default=0.0)))
     state = state if state["version"] > 5 else _upgrade_from_v5(state)
     return state if state["version"] > 6 else _upgrade_from_v6(state)

@@ -15,6 +15,7 @@ from typing import Any
 
 import msgspec
 from aiohttp import web
+from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.core import Metric
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
@@ -27,6 +28,7 @@ from cfa.delivery.metrics import ACTIVE
 from cfa.engine.background import BackgroundTasks
 from cfa.engine.standby_follower import Follower
 from cfa.engine.standby_lease import Lease
+from cfa.engine.standby_pings import relay_ping
 from cfa.engine.state.database import StateStore
 from cfa.messages.view import incident_view
 from cfa.statistics.metric_families import counter, gauge
@@ -34,6 +36,7 @@ from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.ping import PING_PATH
 
 logger = logging.getLogger("cfa.pair.side")
 
@@ -41,6 +44,7 @@ TAKEOVER_WAIT_LEASES = 3.0
 """Lease periods that an engine which has never reached its peer waits before it takes over."""
 MAX_WAIT_SECONDS = 10.0
 POLL_SECONDS = 0.01
+MAX_REQUEST_BYTES = 16 * 1024
 MAX_LAG_SECONDS = 10.0
 """A standby that lags by more than this stops sending its heartbeat."""
 
@@ -188,13 +192,20 @@ class PairMember(Collector):
         yield counter("cfa_takeovers", "Times that this alarm engine has become the active one", self.takeovers)
         yield gauge("cfa_follower_lag_seconds", "Seconds since the standby was last in sync", self.lag_seconds)
 
+    @web.middleware
+    async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """Relay a job's ping, whose token the active engine checks, and check the access of any other request."""
+        if (request.method, request.path) == ("POST", PING_PATH):
+            return await relay_ping(self._pair, request)
+        return await self._access.guard(request, handler)
+
     def _build_standby_app(self) -> web.Application:
         """Build the standby's API, which serves its role and the replicated incidents. It never reports ready."""
         registry = CollectorRegistry()
         registry.register(PROCESS)
         registry.register(self)
         registry.register(self._background)
-        app = web.Application(client_max_size=1024, middlewares=[self._access.guard])
+        app = web.Application(client_max_size=MAX_REQUEST_BYTES, middlewares=[self._guard])
         self.add_routes(app.router)
 
         async def ready(_: web.Request) -> web.Response:

@@ -216,6 +216,20 @@ class Episode:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class JobRuns:
+    """A failing job's schedule and pings as of its latest failure, whose reason and output are in the example.
+
+    ``since`` is when the missing ping was due, the unfinished run started, or the failure was reported.
+    """
+
+    schedule: str
+    since: float
+    last_ping_at: float | None = None
+    last_success_at: float | None = None
+    exit_status: int | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Incident:
     """One problem with one scope, from its opening to its close.
 
@@ -234,6 +248,7 @@ class Incident:
     * ``earlier``: the previous episodes, oldest first.
     * ``cause``: the one of several failing services that all the others need.
     * ``slow_ms``: the latency limit that slow responses exceed.
+    * ``job``: set if the incident is about a job's heartbeat.
     """
 
     id: str
@@ -272,6 +287,7 @@ class Incident:
     affected: tuple[AffectedService, ...] = ()
     cause: str | None = None
     slow_ms: float | None = None
+    job: JobRuns | None = None
 
     @property
     def ended_at(self) -> float | None:

@@ -27,6 +27,7 @@ from cfa.incidents.incident import (
     IncidentEvent,
     IncidentEvidence,
     IncidentObservers,
+    JobRuns,
     Notify,
     RecoveryEvidence,
     ServerAssessment,
@@ -147,6 +148,7 @@ class IncidentDetails(TypedDict):
     cause: NotRequired[str | None]
     slow_ms: NotRequired[float | None]
     affected: NotRequired[tuple[AffectedService, ...]]
+    job: NotRequired[JobRuns]
 
 
 MAX_SCOPE_CHARACTERS = 160

@@ -117,10 +117,11 @@ class Triage:
 
     def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
         """Return the events with mutes applied, followed by reminders and changes of muting."""
-        processed = [self._process_event(event) for event in events]
+        processed = [self.process_event(event) for event in events]
         return [*processed, *self.recheck_mutes(at)]
 
-    def _process_event(self, event: IncidentEvent) -> IncidentEvent:
+    def process_event(self, event: IncidentEvent) -> IncidentEvent:
+        """Return one event with mutes applied."""
         incident = event.incident
         triaged = self.incidents.get(incident.id)
         if triaged is None:

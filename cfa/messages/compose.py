@@ -7,14 +7,13 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import REMINDER, Notification
 from cfa.messages.description import Description, Situation
 from cfa.messages.endings import describe_ending
-from cfa.messages.message import Fact, Link, Message, MessageContext, ServiceRow
+from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.titles import describe
 from fivenines_core.model.formatting import budget_percent, duration
 from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length."""
-MAX_QUOTE_WORDS, MAX_QUOTE_CHARS = 14, 120
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
 _CHANGES = {

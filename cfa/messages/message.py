@@ -10,6 +10,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
 
 MAX_FIRST_LINE_CHARS = 100
+MAX_QUOTE_WORDS, MAX_QUOTE_CHARS = 14, 120
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from cfa.messages import monitoring, risks
 from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
 from cfa.messages.description import Description, Situation
+from cfa.messages.jobs import describe_job
 from cfa.messages.store import describe_store
 from fivenines_core.model.inventory import Inventory
 
@@ -23,6 +24,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.category == "latency", describe_slowness),
     (lambda incident: incident.reason == "certificate_expires_soon", risks.describe_certificates),
     (lambda incident: incident.reason == "replica_stale", risks.describe_replicas),
+    (lambda incident: incident.job, describe_job),
     (lambda incident: incident.affected, describe_checks),
     (lambda incident: incident.evidence.failures and not incident.reasons, describe_counters),
     (lambda incident: incident.blast_radius.operations == ("check",), describe_checks),

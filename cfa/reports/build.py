@@ -123,8 +123,10 @@ def assemble_report(
     period = bins.period
     until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
     lines = tuple(interval_lines(aggregator))
+    services = terms.inventory.services
+    counted = [name for name in terms.services if name not in services or services[name].is_measured]
     listed = [incident for incident in incidents or () if incident.overlaps(period.start, period.end)]
-    budgets = {name: service.budget_failures for name, service in terms.inventory.services.items()}
+    budgets = {name: service.budget_failures for name, service in services.items()}
     return Report(
         region=terms.region,
         period=period.name,
@@ -151,9 +153,10 @@ def assemble_report(
         left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
         summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets, terms.slow)),
-        totals=total_lines(bins, terms.objective_of, terms.services),
+        totals=total_lines(bins, terms.objective_of, counted),
         off_spans=_find_off_spans(aggregator, terms.inventory),
-        titles={name: service.title for name, service in terms.inventory.services.items() if service.title},
+        titles={name: service.title for name, service in services.items() if service.title},
+        jobs={name: service.job.description for name, service in services.items() if service.job},
         trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, _services_of(aggregator)),
     )
 
@@ -170,7 +173,11 @@ def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tup
     watched = sorted({start for by_start in aggregator.scopes.values() for start in by_start})
     intervals = [check.interval_seconds for service in inventory.services.values() for check in service.checks.values()]
     min_seconds = max(MIN_OFF_SECONDS, 3 * min(intervals, default=0.0))
-    edges = (aggregator.starts.start - INTERVAL_SECONDS, *watched, aggregator.starts.stop) if watched else ()
+    edges = (
+        (aggregator.starts.start - INTERVAL_SECONDS, *watched, aggregator.starts.stop)
+        if watched and inventory.expects_results
+        else ()
+    )
     gaps = ((before + INTERVAL_SECONDS, after) for before, after in pairwise(edges))
     return tuple((start, end) for start, end in gaps if end - start >= min_seconds)
 

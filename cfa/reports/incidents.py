@@ -74,6 +74,8 @@ class ReportedIncident:
     title: str = ""
     blip: bool = False
     """True for an outage that ended before it would have paged."""
+    is_job: bool = False
+    """True if it is about a heartbeat."""
     outages: tuple[Outage, ...] = ()
 
     @classmethod
@@ -121,6 +123,7 @@ class ReportedIncident:
             notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
             title=title_of(incident, inventory) if titled else "",
             blip=is_blip(incident),
+            is_job=incident.job is not None,
             outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),
         )
 

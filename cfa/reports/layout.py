@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from cfa.reports import trend_wording, wording
+from cfa.reports.heartbeats import jobs_outcome
 from cfa.reports.incidents import Outage, ReportedIncident
 from cfa.reports.model import (
     SOURCE_PRIORITY,
@@ -73,7 +74,7 @@ def has_store(report: Report) -> bool:
 def title_subject(report: Report) -> str:
     """Return the subject for the report's title: the region, a service's name or the number of services."""
     services = {figure.scope for figure in report.figures if figure.scope_kind == "service"}
-    services |= {line.scope for line in report.totals if line.scope_kind == "service"}
+    services |= {line.scope for line in report.totals if line.scope_kind == "service"} | report.jobs.keys()
     if has_store(report) or not services:
         return report.region
     return f"{len(services):,} services" if len(services) > 1 else report.title_of(services.pop())
@@ -140,7 +141,7 @@ def one_line_summary(report: Report) -> str:
     best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
     if best_coverage < MIN_COVERAGE:
         phrases.append(wording.coverage(best_coverage))
-    return "; ".join(phrases) or "No service or table was observed"
+    return "; ".join(filter(None, (*phrases, jobs_outcome(report)))) or "No service or table was observed"
 
 
 def describe_failures(page: Headline, report: Report) -> str:

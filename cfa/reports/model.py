@@ -246,6 +246,7 @@ class Report:
     * ``incidents_known``: false if incidents were not fetched.
     * ``off_spans``: the start and end of each long stretch without any data, in which fivenines was off.
     * ``titles``: the title of each service that has one.
+    * ``jobs``: the schedule of each service that has a heartbeat.
     * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
     """
 
@@ -277,6 +278,7 @@ class Report:
     totals: tuple[TotalLine, ...] = ()
     off_spans: tuple[tuple[int, int], ...] = ()
     titles: dict[str, str] = field(default_factory=dict)
+    jobs: dict[str, str] = field(default_factory=dict)
     trends: Trends | None = None
 
     @property

@@ -7,6 +7,7 @@ from typing import Any
 import jinja2
 
 from cfa.reports import layout, trend_wording, wording
+from cfa.reports.heartbeats import job_lines
 from cfa.reports.model import Report
 from cfa.reports.strip import SHADES, merge_runs, shade, strip
 from cfa.reports.trend_charts import hours_chart, weeks_chart
@@ -81,6 +82,7 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
         report=report,
         subject=layout.title_subject(report),
         headlines=layout.build_headlines(report),
+        jobs=job_lines(report),
         lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
         **values,
     )

@@ -37,6 +37,7 @@ TRAILING_COLUMNS = (
     "notes",
     "title",
     "blip",
+    "is_job",
 )
 """Incident columns that go after the ``_utc`` columns, because programs may read the earlier ones by position."""
 RATIO_COLUMNS = ("ratio", "low", "high", "objective", "coverage", "budget_burned", "failure_ratio")

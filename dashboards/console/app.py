@@ -17,6 +17,7 @@ from dashboards.console.engine_client import AlarmEngineClient, EngineResponse
 from dashboards.console.histories import HistoryCache
 from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import OperatorPages
+from dashboards.console.pings import PingRoutes
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
 from dashboards.status.routes import StatusPage
@@ -72,6 +73,7 @@ class Console:
         ReportPages(self._engine, renderer).add_routes(app.router)
         StatusPage(self._config, self._engine.get).add_routes(app.router)
         ActionRoutes(self._engine, renderer.clear_cache).add_routes(app.router)
+        PingRoutes(self._engine).add_routes(app.router)
         app.router.add_get("/api/health", self._health)
         for path in PROXIED_QUERY_PARAMETERS:
             app.router.add_get(path, self._proxy)
@@ -101,9 +103,10 @@ class Console:
             raise
 
     def _needs_login(self, request: web.Request) -> bool:
-        """Return True for reads other than the public status page. Actions carry the operator's token instead."""
-        is_published = bool(self._config.public_services) and request.rel_url.parts[1:2] == ("status",)
-        return request.method in READ_METHODS and not is_published
+        """Return True for reads other than the public status page. Actions and pings carry their own token."""
+        section = request.rel_url.parts[1:2]
+        is_published = bool(self._config.public_services) and section == ("status",)
+        return request.method in READ_METHODS and not is_published and section != ("ping",)
 
     async def _static(self, request: web.Request) -> web.FileResponse:
         """Serve a static file. Only names that existed at startup reach the file system."""

@@ -20,6 +20,7 @@ import msgspec
 from dashboards.console.payloads import EnginePair, Monitoring
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.ping import PING_PATH, PingRequest
 
 logger = logging.getLogger("dashboards")
 PayloadT = TypeVar("PayloadT", bound=msgspec.Struct)
@@ -28,6 +29,7 @@ FRESH_SECONDS = 0.5
 TIMEOUT_SECONDS = 2.0
 LONG_TIMEOUT_SECONDS = 30.0
 """The timeout for actions and history queries, which wait for a disk."""
+PING_TIMEOUT_SECONDS = 8.0
 BODY_BYTES_MAX = 16 * 1024 * 1024
 PATHS_MAX = 64
 
@@ -106,6 +108,11 @@ class AlarmEngineClient:
                 self._cache = OrderedDict(
                     (cached_path, entry) for cached_path, entry in self._cache.items() if not entry[1].done()
                 )
+            return EngineResponse(response.status, await response.read())
+
+    async def send_ping(self, ping: PingRequest) -> EngineResponse:
+        """Forward a job's ping. Raises :class:`Unavailable`."""
+        async with self._request("POST", PING_PATH, {}, PING_TIMEOUT_SECONDS, msgspec.to_builtins(ping)) as response:
             return EngineResponse(response.status, await response.read())
 
     @asynccontextmanager

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from dashboards.console import incident, wording
+from dashboards.console import incident, jobs, wording
 from dashboards.console.payloads import Incident, Monitoring, Service, Services
 
 HEALTHY_ROWS = 4
@@ -111,6 +111,8 @@ def condition(service: Service, now: float, zone: str) -> str:
     """Describe a service's state and since when it has held."""
     if countdown := page_countdown(service):
         return wording.capital(countdown)
+    if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):
+        return jobs.condition(service.job)
     if service.state == "degraded" and not service.incidents:
         return "The latest requests failed"
     if service.since is None:

@@ -406,6 +406,20 @@ class Check(msgspec.Struct, frozen=True, kw_only=True):
     latest_run: JourneyRun | None = None
 
 
+class Job(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of a service's heartbeat."""
+
+    state: str
+    schedule: str
+    grace_seconds: float
+    next_due_at: float
+    pages_at: float | None = None
+    last_ping_at: float | None = None
+    last_success_at: float | None = None
+    last_run_seconds: float | None = None
+    started_at: float | None = None
+
+
 class Service(msgspec.Struct, frozen=True, kw_only=True):
     """A row of ``GET /v1/services``; ``GET /v1/services/NAME`` adds the fields from ``at`` on."""
 
@@ -433,6 +447,8 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     pending_seconds: float | None = None
     page_after_seconds: float | None = None
     page_after_reason: str | None = None
+    job: Job | None = None
+    job_only: bool = False
     slow_ms: float | None = None
     at: float = 0.0
     windows: dict[str, Window] = {}

@@ -21,7 +21,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
-from dashboards.console import graphs, incident, matrix, overview, service_detail, wording
+from dashboards.console import graphs, incident, jobs, matrix, overview, service_detail, wording
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.payloads import Services
 from fivenines_core.io.responses import accepts_gzip
@@ -74,7 +74,7 @@ class Renderer:
             auto_reload=False,
         )
         self._templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
-        self._templates.globals |= {"details": service_detail, "matrices": matrix}
+        self._templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs}
         self._templates.globals |= {"config": config}
         self._templates.filters["segment"] = segment
 

@@ -12,7 +12,7 @@ import msgspec
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from dashboards.console import wording
+from dashboards.console import jobs, wording
 from dashboards.console.overview import page_countdown, page_rule, period
 from dashboards.console.payloads import Service
 from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
@@ -54,7 +54,7 @@ def render_service_detail(row: dict[str, Any]) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
     name_width = max(7, len(row["name"]))
     incidents = _incident_lines(row | {"incidents_open": len(row["incidents"])})
-    tables = [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
+    tables = [] if row.get("job_only") else [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
     head = [_heading(name_width, [row]), _service_line(row, row["at"], name_width), *_pending_lines([row])]
     return Group(*head, *incidents, *_detail_lines(_parse(row), row.get("time_zone", "UTC")), _line(""), *tables)
 
@@ -75,13 +75,15 @@ def _pending_lines(rows: list[dict[str, Any]]) -> list[Text]:
 
 
 def _detail_lines(service: Service, time_zone: str) -> Iterator[Text]:
-    """Yield who owns a service, its counters if it has checks too, its paging rule and its latest blips."""
+    """Yield who owns a service, its job, its counters if it has checks too, its paging rule and its latest blips."""
     about = {
         "Title": service.title != service.name and service.title,
         "Owner": service.owner,
         "Runbook": service.runbook,
     }
     yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
+    if service.job:
+        yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
     if counters := service.counters:
         failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
         yield _line(f"Counters: {format_percent(counters.availability)}, {failed}.")
@@ -101,6 +103,8 @@ def _detail_lines(service: Service, time_zone: str) -> Iterator[Text]:
 
 def _heading(name_width: int, rows: list[dict[str, Any]]) -> Text:
     """Render the column headings. Availability is headed "since 26 Dec" until one of ``rows`` has 30 days."""
+    if rows and all(row.get("job_only") for row in rows):
+        return _line(f"  {'service':<{name_width}} {'state':<15} pings", "dim")
     measured = [_parse(row) for row in rows if row["availability"] is not None]
     oldest = min(measured, key=lambda service: service.watched_since or 0.0, default=None)
     span = period(oldest).removeprefix("in ") if oldest else "30 days"
@@ -166,6 +170,10 @@ def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
     (sign, style), name, remaining = _STATES[service.state], service.name, service.budget_left
     name = name if len(name) <= name_width else f"{name[: name_width // 2]}…{name[name_width // 2 + 1 - name_width :]}"
     state = row["state"] + ("" if row["since"] is None else f" {_rough_duration(at - row['since'])}")
+    if service.job and service.job_only:
+        state = service.job.state if service.state in ("ok", "unknown") and jobs.condition(service.job) else state
+        pings = f"{jobs.last_ping(service.job, at)}, next {jobs.next_ping(service.job, at)}"
+        return _line(f"{sign} {name:<{name_width}} {state:<15} {_plain(pings)}", style)
     budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
     budget += f", for {_rough_duration(service.budget_ends_at - at)}" if service.budget_ends_at else ""
     text = _columns(

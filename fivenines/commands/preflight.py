@@ -1,7 +1,7 @@
 """Test everything in a configuration once, for ``fivenines config check --ask`` (shell).
 
-This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, and sends a test
-page to each destination.
+This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, reads each job's
+token, and sends a test page to each destination.
 """
 
 import asyncio
@@ -11,6 +11,7 @@ import msgspec
 
 from fivenines.commands import check_results
 from fivenines.commands.check_counters import CounterCheckResult, check_counters
+from fivenines.commands.check_jobs import JobCheckResult, check_jobs
 from fivenines.commands.check_results import FAILS, OK
 from fivenines.commands.check_table import TableCheckResult, check_tables
 from fivenines.commands.probe_once import run_configured_checks
@@ -19,12 +20,13 @@ from fivenines.config import Config
 
 
 class PreflightResults(msgspec.Struct, frozen=True):
-    """The results of all tests, by kind: checks, DynamoDB tables, request counters and test pages."""
+    """The results of all tests, by kind: checks, DynamoDB tables, request counters, test pages and jobs."""
 
     checks: list[check_results.CheckResult] = []
     tables: list[TableCheckResult] = []
     counters: list[CounterCheckResult] = []
     pages: list[PageDeliveryResult] = []
+    jobs: list[JobCheckResult] = []
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
@@ -37,6 +39,10 @@ class PreflightResults(msgspec.Struct, frozen=True):
             *(
                 (_status_label(result.problem), result.server, result.counter, result.message)
                 for result in self.counters
+            ),
+            *(
+                (_status_label(job.error), job.name, job.schedule, job.error or f"ping with: {job.command}")
+                for job in self.jobs
             ),
             *(
                 (
@@ -65,6 +71,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 }
                 for result in self.counters
             ],
+            "jobs": [job._asdict() | {"ok": job.error is None} for job in self.jobs],
             "destinations": [
                 {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.pages
             ],
@@ -79,7 +86,7 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
     checks, tables, counters = await asyncio.gather(
         run_configured_checks(config), check_tables(config.canary), check_counters(config.collector)
     )
-    return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by))
+    return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by), check_jobs(config))
 
 
 def _status_label(error: str | None) -> str:

@@ -78,7 +78,8 @@ def _load_report(settings: Config, week: str | None, history: str | None) -> Rep
         else:
             headers = AlarmEngineClient.from_config(settings.cfa).headers
             content = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name, headers))
-    if week is None and not content.figures and not any(total.n for total in content.totals):
+    has_results = content.figures or any(total.n for total in content.totals)
+    if week is None and not has_results and settings.cfa.inventory.expects_results:
         fail(_no_results_message(period, Period.week_of(time.time(), zone)))
     return content
 

@@ -6,6 +6,7 @@ file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.jso
 
 import difflib
 from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
 
@@ -28,13 +29,12 @@ class AlertProblem(NamedTuple):
 
 def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig) -> Inventory:
     """Return every monitored service. Those with only a DynamoDB endpoint, counters or a job have no checks."""
-    names = [
-        *cfa.services,
-        *cfa.jobs,
+    measured = [
+        *(name for name in cfa.services if name not in cfa.jobs),
         *(endpoint.service for endpoint in canary.endpoints if endpoint.service),
         *(counters.service for counters in collector.service_counters),
     ]
-    checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in names}
+    checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in (*cfa.listed_services, *measured)}
     for check in canary.checks:
         checks.setdefault(check.service or check.name, {})[check.name] = MonitoredCheck(
             id=check.name,
@@ -45,15 +45,20 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
         )
     hosts = len(canary.zones) * canary.hosts_per_zone
     services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
-    return Inventory(services, _default_remind_seconds(cfa), canary.zones if services else (), cfa.time_zone)
+    for name in cfa.jobs.keys() - measured:
+        services[name] = replace(services[name], is_measured=bool(checks[name]))
+    expects_results = bool(canary.checks or canary.endpoints or collector.service_counters or not cfa.jobs)
+    locations = canary.zones if services else ()
+    return Inventory(services, _default_remind_seconds(cfa), locations, cfa.time_zone, expects_results)
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
     """Return the same services and checks, with the objectives and alert settings of ``cfa``."""
     services = {
-        name: _service(name, old.checks, old.probes_per_second, cfa) for name, old in inventory.services.items()
+        name: replace(_service(name, old.checks, old.probes_per_second, cfa), is_measured=old.is_measured)
+        for name, old in inventory.services.items()
     }
-    return Inventory(services, _default_remind_seconds(cfa), inventory.locations, cfa.time_zone)
+    return replace(inventory, services=services, remind_seconds=_default_remind_seconds(cfa), time_zone=cfa.time_zone)
 
 
 def _default_remind_seconds(cfa: CfaConfig) -> float:

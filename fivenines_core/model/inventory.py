@@ -38,7 +38,7 @@ class MonitoredService:
     never repeated. ``needs`` names the services that it depends on directly. ``probes_per_second`` is the rate of its
     planned probes from all locations together. ``title`` is the name that people read, ``runbook`` a URL, and ``owner``
     a team or person; each may be empty. ``job`` is the schedule of its heartbeat, if it has one. ``slow_ms`` is its
-    latency limit.
+    latency limit. ``is_measured`` is false if it has only a job, and so neither an availability nor an error budget.
     """
 
     name: str
@@ -54,6 +54,7 @@ class MonitoredService:
     owner: str = ""
     job: JobSchedule | None = None
     slow_ms: float | None = None
+    is_measured: bool = True
 
     @property
     def budget_failures(self) -> float:
@@ -65,13 +66,15 @@ class MonitoredService:
 class Inventory:
     """All monitored services by name, the locations that probe them, and the reminder interval for other pages.
 
-    ``time_zone`` is the IANA name of the zone in which people read times.
+    ``time_zone`` is the IANA name of the zone in which people read times. ``expects_results`` is false if only jobs
+    are monitored, so that no canary runs and the collector has nothing to report.
     """
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
     remind_seconds: float = DEFAULT_REMIND_SECONDS
     locations: tuple[str, ...] = ()
     time_zone: str = "UTC"
+    expects_results: bool = True
 
     def title_of(self, name: str) -> str:
         """Return the title of a service, or its name if it has none."""

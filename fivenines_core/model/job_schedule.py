@@ -5,6 +5,10 @@ from datetime import UTC, datetime
 from math import inf
 from zoneinfo import ZoneInfo
 
+from fivenines_core.model.formatting import duration
+
+CLOCK_SKEW_SECONDS = 5.0
+"""A ping this long before a cron time belongs to that run, because the job's clock may be ahead."""
 _NICKNAMES = {
     "@hourly": "0 * * * *",
     "@daily": "0 0 * * *",
@@ -25,12 +29,18 @@ class JobSchedule:
     time_zone: str = "UTC"
     grace_seconds: float
 
+    @property
+    def description(self) -> str:
+        """The schedule for people: ``every 1 d`` or ``cron 0 2 * * * (Europe/Berlin)``."""
+        return f"cron {self.cron} ({self.time_zone})" if self.cron else f"every {duration(self.every_seconds or 0.0)}"
+
     def next_due(self, after: float) -> float:
         """Return when the ping that follows one at ``after`` is due. Daylight saving is treated as in Debian's cron."""
         if self.cron is None:
             return after + (self.every_seconds or inf)
         from cronsim import CronSim  # noqa: PLC0415 -- only configurations with a cron schedule load it
 
+        after += CLOCK_SKEW_SECONDS
         runs = CronSim(self.cron, datetime.fromtimestamp(after, ZoneInfo(self.time_zone)))
         # In the hour that repeats in autumn, the first match can lie before ``after``.
         return next((at for run in runs if (at := run.timestamp()) > after), inf)

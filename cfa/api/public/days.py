@@ -56,18 +56,27 @@ def calendar_until(at: float, time_zone: str) -> Calendar:
 
 
 def service_days(
-    calendar: Calendar, counts: CountsByDay, objective: float, impacts: Sequence[Impact], maintenance: Iterable[Span]
+    calendar: Calendar,
+    counts: CountsByDay,
+    objective: float,
+    impacts: Sequence[Impact],
+    maintenance: Iterable[Span],
+    *,
+    healthy: Iterable[Span] = (),
 ) -> tuple[Day, ...]:
-    """Return a service's days. One that misses the objective without an incident is put down to its maintenance."""
+    """Return a service's days. One that misses the objective without an incident is put down to its maintenance.
+
+    ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
+    """
     disrupted = calendar.touched_by(span for impact in impacts if impact.is_outage for span in impact.unplanned)
     degraded = calendar.touched_by(span for impact in impacts for span in impact.unplanned)
-    maintained = calendar.touched_by(maintenance)
+    maintained, operational = calendar.touched_by(maintenance), calendar.touched_by(healthy)
 
     def state_of(index: int, ratio: float | None) -> State:
         if index in degraded:
             return "disrupted" if index in disrupted else "degraded"
         if ratio is None:
-            return "no_data"
+            return "operational" if index in operational else "no_data"
         if ratio >= objective:
             return "operational"
         return "maintenance" if index in maintained else "degraded"

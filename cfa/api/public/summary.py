@@ -124,7 +124,9 @@ class SummaryBuilder:
         if (row := self.rows.get(name)) is None:
             return public.Service(name=name, title=self._inventory.title_of(name))
         spans = ((window.start, min(window.end, self._at)) for window in windows)
-        days = service_days(self.calendar, counts or {}, row["objective"], impacts, spans)
+        job = self._evaluator.jobs.jobs.get(name) if row["job_only"] else None
+        healthy = job.healthy_spans(self._at) if job else ()
+        days = service_days(self.calendar, counts or {}, row["objective"], impacts, spans, healthy=healthy)
         return public.Service(
             name=name,
             title=self._inventory.title_of(name),

@@ -86,7 +86,9 @@ class ServiceBoard:
         self._canaries_report = at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS
         self._counters_report = at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
         self.state, self._since = self._state_from_results(evaluator, catalogue)
+        self._jobs = {catalogue.numbers[name]: job.status(at) for name, job in evaluator.jobs.jobs.items()}
         self._mark_checks()
+        self._mark_jobs()
         is_listed = self._listed_mask(catalogue.numbers)
         self._mark_maintenance(evaluator, catalogue.numbers)
         for number in self._incidents:
@@ -143,6 +145,13 @@ class ServiceBoard:
                 state, since = DEGRADED, None
             self.state[number], self._since[number] = state, np.nan if since is None else since
 
+    def _mark_jobs(self) -> None:
+        """Set the state of each service that has only a job. A failing job has an incident, which overrides this."""
+        for number, job in self._jobs.items():
+            if not self._config.inventory.services[self.names[number]].is_measured:
+                self.state[number] = OK if job.state in ("healthy", "running", "late") else UNKNOWN
+                self._since[number] = np.nan
+
     def _listed_mask(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
         """Select the services to list: those that are configured or had results in the last 30 days.
 
@@ -156,7 +165,7 @@ class ServiceBoard:
                 is_counted = self._counters_report and self._request_counts[0, number].any()
                 if name not in self._config.services and not is_counted:
                     is_listed[number], self.state[number] = False, UNKNOWN
-        is_listed[: len(self._config.services)] = True
+        is_listed[: len(self._config.listed_services)] = True
         return is_listed
 
     def _mark_maintenance(self, evaluator: Evaluator, numbers: Mapping[str, int]) -> None:
@@ -244,6 +253,8 @@ class ServiceBoard:
             "pending_seconds": status.down_seconds if status and is_pending else None,
             "page_after_seconds": wait,
             "page_after_reason": wait_reason,
+            "job": self._jobs[number]._asdict() if number in self._jobs else None,
+            "job_only": service is not None and not service.is_measured,
         }
 
     def _page_after(self, number: int) -> tuple[float | None, PageAfterReason | None]:

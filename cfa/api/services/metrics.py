@@ -18,6 +18,12 @@ _FIELDS = {
     "burn_rate": ("cfa_service_burn_rate", "Failure ratio of the last hour divided by the allowed ratio"),
     "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected end of the earned budget, Unix time"),
 }
+_JOB_FIELDS = {
+    "last_ping_at": ("cfa_job_last_ping_timestamp_seconds", "Unix time of the job's latest ping of any kind"),
+    "last_success_at": ("cfa_job_last_success_timestamp_seconds", "Unix time of the job's latest successful run"),
+    "next_due_at": ("cfa_job_next_due_timestamp_seconds", "Unix time at which the job's next ping is due"),
+    "last_run_seconds": ("cfa_job_last_run_seconds", "Time from the start of the job's latest run to its end"),
+}
 
 
 def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[Metric]:
@@ -33,6 +39,9 @@ def _families(board: ServiceBoard, numbers: list[int], blips: Mapping[str, int])
     yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
     for field, (metric, text) in _FIELDS.items():
         yield gauge(metric, text, {name: row[field] for name, row in rows.items()}, "service")
+    jobs = {name: row["job"] for name, row in rows.items() if row["job"]}
+    for field, (metric, text) in _JOB_FIELDS.items():
+        yield gauge(metric, text, {name: job[field] for name, job in jobs.items()}, "service")
     checked = {name: row for name, row in rows.items() if row["page_after_reason"]}
     waits = {(name, row["page_after_reason"]): row["page_after_seconds"] for name, row in checked.items()}
     yield gauge("cfa_service_page_after_seconds", "Downtime after which the service pages", waits, "service", "reason")

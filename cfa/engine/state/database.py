@@ -5,13 +5,13 @@ the notifications to send.
 
 All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
 kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
-cursor.
+cursor. A job's ping cannot be read again, so its transaction is synced to the disk.
 """
 
 import asyncio
 import sqlite3
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -20,9 +20,12 @@ from typing import ParamSpec, Self, TypeVar
 import msgspec
 
 from cfa.detectors.counters.inputs import TableInputs
+from cfa.detectors.rules.job_state import JobState
 from cfa.engine.state.action_rows import SCHEMA as _ACTIONS
 from cfa.engine.state.action_rows import ActionRows
 from cfa.engine.state.fire_drill_rows import FireDrillRows
+from cfa.engine.state.job_rows import SCHEMA as _JOBS
+from cfa.engine.state.job_rows import JobRows
 from cfa.engine.state.outbox_rows import OutboxRows
 from cfa.engine.state.replica_rows import ReplicaRows
 from cfa.engine.state.report_rows import ReportRows
@@ -91,6 +94,7 @@ class Commit:
     ``incidents`` pairs each changed incident with the time of the change. With several collectors, ``runs`` records the
     order in which their entries were merged, and the stored order after position ``forget_runs_after`` is discarded
     first. ``tables`` holds the inputs that the pipeline for per-table request counters needs for a replay.
+    ``jobs`` holds the state of each job that has pinged.
     """
 
     cursor: int = 0
@@ -102,9 +106,10 @@ class Commit:
     forget_runs_after: int | None = None
     actions: tuple[RecordedAction, ...] = ()
     tables: TableInputs = field(default_factory=TableInputs)
+    jobs: Mapping[str, JobState] = field(default_factory=dict)
 
 
-class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, ReplicaRows):
+class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, ReportRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
     Its methods block; call them as ``await store.run(store.apply, …)``.
@@ -120,7 +125,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         if "origin" not in {row[1] for row in self._db.execute("PRAGMA table_info(outbox)")}:
             self._db.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
         self._db.executescript(_LATER_INDEXES)
-        self._db.executescript(_ACTIONS + _TABLES)
+        self._db.executescript(_ACTIONS + _TABLES + _JOBS)
 
     async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run one of this store's methods on its thread."""
@@ -142,6 +147,15 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
 
         Replayed notifications and older incident states change nothing.
         """
+        if not commit.jobs:
+            return self._apply(commit, now)
+        self._db.execute("PRAGMA synchronous = FULL")
+        try:
+            return self._apply(commit, now)
+        finally:
+            self._db.execute("PRAGMA synchronous = NORMAL")
+
+    def _apply(self, commit: Commit, now: float) -> int:
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             self._db.executemany(
@@ -154,6 +168,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
             self._save_merge_order(commit)
             self._save_actions(commit.actions)
             self._save_table_inputs(commit.tables)
+            self._save_jobs(commit.jobs)
             if commit.snapshot is not None:
                 self._save_snapshot(commit.snapshot)
         return new

@@ -17,6 +17,7 @@ from fivenines_core.wire.observation import Connection, Observation, OperationCl
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, Series, TargetState, Unobserved
 from tests.cfa import world
 from tests.cfa.checks.story import Story, down
+from tests.cfa.jobs.story import DAY, HOUR, NIGHTLY, JobStory
 from tests.cfa.world import START, ZONES, World
 
 CONSOLE = "https://mon.example"
@@ -36,7 +37,7 @@ Scenarios = Iterator[tuple[str, Notification, MessageContext]]
 @cache
 def notifications() -> dict[str, tuple[Notification, MessageContext]]:
     """Return each kind of notification by name, with the context in which to compose it."""
-    sources = (one_service, several_services, other_endings, the_store, counters, warnings, the_monitor_itself)
+    sources = (one_service, several_services, other_endings, jobs, the_store, counters, warnings, the_monitor_itself)
     return {name: (notification, context) for source in sources for name, notification, context in source()}
 
 
@@ -114,6 +115,29 @@ def notified(entries, config: CfaConfig | None = None) -> list[Notification]:
     """Return what the evaluator and the planner send for a feed."""
     evaluator, planner = Evaluator(config or CfaConfig()), Planner(("log",), "local")
     return [sent for entry in entries for event in evaluator.step(entry) for sent in planner.plan(event)]
+
+
+def jobs() -> Scenarios:
+    story = JobStory({"backup": {"heartbeat": NIGHTLY, "runbook": "https://wiki.example/backup"}})
+    story.wait(10 * HOUR + 300)
+    story.ping()
+    story.wait(DAY + HOUR - 300)
+    yield latest(story, "job missed", "trigger")
+    story.wait(1500)
+    story.ping()
+    yield latest(story, "job resolved", "resolve")
+    story.wait(23 * HOUR)
+    story.ping("fail", exit_status=2, output="dumping orders " * 10 + "pg_dump: error: No space left on device")
+    yield latest(story, "job failed", "trigger")
+
+    story = JobStory({"backup": {"heartbeat": NIGHTLY}})
+    story.wait(11 * HOUR)
+    yield latest(story, "job never pinged", "trigger")
+    story.ping()
+    story.wait(23 * HOUR)
+    story.ping("start")
+    story.wait(HOUR)
+    yield latest(story, "job unfinished", "trigger")
 
 
 def the_store() -> Scenarios:

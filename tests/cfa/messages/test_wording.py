@@ -57,6 +57,8 @@ def test_only_a_measured_recovery_is_an_all_clear() -> None:
 def test_incidents_of_older_releases_get_the_same_kind_of_title() -> None:
     """They have no parts, no cause, no latency limit, and no examples unless a request failed."""
     for name, (notification, context) in notifications().items():
+        if notification.incident.job:
+            continue
         stored = notification.incident.to_json() | {"affected": [], "services": [], "cause": None, "slow_ms": None}
         stored["examples"] = stored["examples"] if stored["evidence"]["failures"] else []
         old = Incident.from_json(stored)

@@ -1,0 +1,50 @@
+"""Check the tokens of jobs and say how to ping, for ``fivenines config check --ask`` and ``up`` (shell).
+
+No ping is sent, because it would count as a run of the job.
+"""
+
+import shlex
+from pathlib import Path
+from typing import NamedTuple
+
+from cfa.api.ping_tokens import token_problems
+from fivenines.config import Config
+
+MAX_LISTED = 5
+
+
+class JobCheckResult(NamedTuple):
+    """One job: its ``schedule``, the ``command`` that pings without showing the token, and any token ``error``."""
+
+    name: str
+    schedule: str
+    command: str
+    error: str | None
+
+
+def check_jobs(config: Config) -> list[JobCheckResult]:
+    """Return a result for each job."""
+    is_default = config.cfa.console_url == type(config.cfa)().console_url
+    console = f"http://{config.console.host}:{config.console.port}" if is_default else config.cfa.console_url
+    errors = token_problems(config.cfa.jobs)
+    return [
+        JobCheckResult(
+            name,
+            job.schedule(config.cfa.time_zone).description,
+            f"curl -fsS --retry 5 {console.rstrip('/')}/ping/{_token_placeholder(job.token_file)}",
+            errors.get(name),
+        )
+        for name, job in config.cfa.jobs.items()
+    ]
+
+
+def _token_placeholder(file: Path | None) -> str:
+    return "TOKEN" if file is None else f"$(cat {shlex.quote(str(file))})"
+
+
+def welcome_lines(config: Config) -> list[str]:
+    """Return the lines with which ``up`` says how its first few jobs ping, and which cannot."""
+    jobs = sorted(check_jobs(config), key=lambda job: job.error is None)
+    lines = [f"{job.name}: {f'cannot ping: {job.error}' if job.error else job.command}" for job in jobs[:MAX_LISTED]]
+    lines += [f"and {len(jobs) - MAX_LISTED} more jobs"] if len(jobs) > MAX_LISTED else []
+    return [f"  {'' if number else 'Ping':<10}{line}" for number, line in enumerate(lines)]

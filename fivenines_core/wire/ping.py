@@ -1,0 +1,29 @@
+"""A job's ping, as the console forwards it to the alarm engine (pure)."""
+
+from typing import Annotated, Literal
+
+import msgspec
+
+PING_PATH = "/v1/ping"
+MAX_OUTPUT_BYTES = 2_000
+"""Only this much of the end of a ping's body is forwarded."""
+MAX_TOKEN_CHARS = 128
+
+PingKind = Literal["success", "start", "fail", "log"]
+
+
+class Ping(msgspec.Struct, frozen=True, kw_only=True):
+    """One report of a job. ``run_id`` pairs a start with its end, and ``output`` is the end of the request's body."""
+
+    kind: PingKind = "success"
+    exit_status: Annotated[int, msgspec.Meta(ge=0, le=255)] | None = None
+    run_id: Annotated[str, msgspec.Meta(max_length=36)] | None = None
+    output: str = ""
+
+
+class PingRequest(msgspec.Struct, frozen=True, kw_only=True):
+    """The body of ``POST /v1/ping``. ``is_relayed`` is set by a standby engine, so that two cannot form a loop."""
+
+    token: str
+    ping: Ping
+    is_relayed: bool = False
