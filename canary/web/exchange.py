@@ -141,7 +141,9 @@ class Requester:
             url = fill_url(request.url, session.values)
             is_kept = PLACEHOLDER.match(request.url) is not None
             url, target = resolve_url(session.sent[-1].url, url) if is_kept else (url, split_url(url))
-            return build_message(request, url, target, session.values).with_headers(secret_headers(request))
+            return build_message(request, url, target, session.values).with_headers(
+                secret_headers(request, session.values)
+            )
         except ValueError as error:
             raise Mismatch("value_unusable", "{}", error) from error
 

@@ -3,17 +3,22 @@
 from base64 import b64encode
 
 from canary.web.login_settings import LoginSettings, OAuth2
+from canary.web.templates import NO_VALUES, Values, fill, fill_header
 from fivenines_core.io.secret_file import read_secret, read_token
 
 
-def secret_headers(login: LoginSettings) -> dict[str, str]:
+def secret_headers(login: LoginSettings, values: Values = NO_VALUES) -> dict[str, str]:
     """Return the headers with the files' current contents. Raises ``ValueError`` if a file has never been usable."""
     try:
         headers = {name: read_token(file) for name, file in login.header_files.items()}
-        if token := read_token(login.token_file) if login.token_file else login.token:
+        if (
+            token := read_token(login.token_file)
+            if login.token_file
+            else login.token and fill_header(login.token, values)
+        ):
             headers["Authorization"] = f"Bearer {token}"
         if login.username is not None:
-            headers["Authorization"] = basic_authorization(login.username, _password(login))
+            headers["Authorization"] = basic_authorization(fill(login.username, values), _password(login, values))
     except (OSError, ValueError) as error:
         raise ValueError(f"its login: {error}") from error
     return headers
@@ -38,5 +43,5 @@ def login_secrets(login: LoginSettings) -> list[str]:
     return list(filter(None, secrets))
 
 
-def _password(login: LoginSettings) -> str:
-    return read_secret(login.password_file) if login.password_file else login.password or ""
+def _password(login: LoginSettings, values: Values = NO_VALUES) -> str:
+    return read_secret(login.password_file) if login.password_file else fill(login.password or "", values)

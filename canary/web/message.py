@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from urllib.parse import quote_plus, urlencode
 
 from canary.web.request import HttpRequest
-from canary.web.templates import Values, fill, fill_json
+from canary.web.templates import Values, fill, fill_header, fill_json
 from canary.web.urls import UrlTarget
 
 FORM_TYPE = "application/x-www-form-urlencoded"
@@ -57,11 +57,13 @@ def merge_headers(general: Mapping[str, str], specific: Mapping[str, str]) -> di
 
 def build_message(request: HttpRequest, url: str, target: UrlTarget, values: Values) -> Message:
     """Return the request without its login. Raises ``ValueError`` if a value cannot be sent in its place."""
-    headers = {name: fill(value, values, _escape_header) for name, value in request.headers.items()}
+    headers = {name: fill_header(value, values) for name, value in request.headers.items()}
     body = request.body
     if request.form is not None:
         headers = merge_headers({"Content-Type": FORM_TYPE}, headers)
-        body = urlencode([(name, fill(value, values)) for name, field in request.form.items() for value in field])
+        body = urlencode(
+            [(fill(name, values), fill(value, values)) for name, field in request.form.items() for value in field]
+        )
     elif body and values:
         body = _fill_body(body, (_header(headers, "content-type") or "").lower(), values)
     return Message(request.method, url, target, headers, body)
@@ -69,12 +71,6 @@ def build_message(request: HttpRequest, url: str, target: UrlTarget, values: Val
 
 def _header(headers: Mapping[str, str], name: str) -> str | None:
     return next((value for key, value in headers.items() if key.lower() == name), None)
-
-
-def _escape_header(text: str) -> str:
-    if not text.isprintable():
-        raise ValueError("a kept value has a line break or a control character, so it cannot be sent in a header")
-    return text
 
 
 def _fill_body(body: str, content_type: str, values: Values) -> str:

@@ -10,7 +10,7 @@ from canary.config.checks import JsonPath, Line, Pattern
 from canary.config.connection import ConnectionSettings
 from canary.web.conditions import ConditionText
 from canary.web.login_settings import LoginSettings
-from canary.web.statuses import Statuses
+from canary.web.statuses import Statuses, accepted_codes
 from canary.web.templates import as_text
 from canary.web.urls import HttpUrl, parse_target, summarize_request
 
@@ -43,9 +43,7 @@ def _as_form_values(value: Any) -> Any:
 
 Follow = Annotated[bool | int, BeforeValidator(_validate_follow)]
 _OneOrMore = BeforeValidator(_as_list, json_schema_input_type=str | list[str])
-_FormValues = Annotated[
-    tuple[str, ...], BeforeValidator(_as_form_values, json_schema_input_type=str | float | bool | list[str] | None)
-]
+_FormValues = Annotated[tuple[str, ...], BeforeValidator(_as_form_values, json_schema_input_type=str | list[str])]
 
 
 class ClientSettings(LoginSettings, ConnectionSettings):
@@ -121,6 +119,11 @@ class HttpRequest(ClientSettings):
     def may_write(self) -> bool:
         """True for every method but GET and HEAD."""
         return self.method not in ("GET", "HEAD")
+
+    @property
+    def expects_redirect(self) -> bool:
+        """True if only a redirect passes, so that a ``follow`` meant for many requests must not apply."""
+        return all(300 <= code < 400 for code in accepted_codes(self.expect_status))
 
     @property
     def needs_whole_body(self) -> bool:

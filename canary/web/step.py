@@ -12,7 +12,7 @@ from canary.config.checks import Line
 from canary.web.keep import KeptSource
 from canary.web.login_settings import LOGIN_SETTINGS
 from canary.web.request import ClientSettings, HttpRequest
-from canary.web.shorthand import METHODS, expand_request
+from canary.web.shorthand import expand_request
 from canary.web.templates import NAME, PLACEHOLDER
 from canary.web.urls import validate_url
 
@@ -20,7 +20,7 @@ MAX_STEPS = 20
 UUID = "uuid"
 """The placeholder that every run fills with a new random id."""
 
-_TEMPLATED = {"url", "headers", "body", "form", "require"} | {
+_TEMPLATED = {"url", "headers", "body", "form", "require", "token", "username", "password"} | {
     name for name in HttpRequest.model_fields if name.startswith(("expect_", "lacks"))
 }
 
@@ -72,6 +72,8 @@ class Step(HttpRequest):
         """Return the step with this URL, and with the journey's settings where it has none of its own."""
         fields = ClientSettings.model_fields
         update = {name: getattr(journey, name) for name in fields if getattr(self, name) == fields[name].default}
+        if self.expects_redirect:
+            update.pop("follow", None)
         own_names = {name.lower() for name in (*self.headers, *self.header_files)}
         if self.has_login:
             own_names.add("authorization")
@@ -83,8 +85,6 @@ class Step(HttpRequest):
 
 
 def _expand_step(value: Any) -> Any:
-    if isinstance(value, dict) and any(isinstance(value.get(key), dict) for key in ("url", *METHODS)):
-        raise ValueError('put a URL that starts with a placeholder in quotes: get: "{{name}}"')
     return (
         expand_request({"url": value} if isinstance(value, str) else value) if isinstance(value, str | dict) else value
     )

@@ -6,6 +6,7 @@ A placeholder whose name is not among the values stays as written, so a check ou
 import json
 import re
 from collections.abc import Callable, Mapping
+from types import MappingProxyType
 from urllib.parse import quote
 
 NAME = r"[A-Za-z_][A-Za-z0-9_-]*"
@@ -14,6 +15,7 @@ _JSON_PART = re.compile(rf'"(?:[^"\\]|\\.)*"(\s*:)?|{PLACEHOLDER.pattern}')
 
 Values = Mapping[str, object]
 """Kept values by name. Those from JSON have their JSON type."""
+NO_VALUES: Values = MappingProxyType({})
 
 
 def as_text(value: object) -> str:
@@ -39,6 +41,13 @@ def _escape_url_part(text: str) -> str:
     if text in (".", ".."):  # no escape protects these: servers decode them before they normalize a path
         raise ValueError("a kept value of only dots would change the URL's path")
     return quote(text, safe="")
+
+
+def fill_header(template: str, values: Values) -> str:
+    """Fill the value of a header. Raises ``ValueError`` if a value would end its line."""
+    if not (text := fill(template, values)).isprintable():
+        raise ValueError("a kept value has a line break or a control character, so it cannot be sent in a header")
+    return text
 
 
 def fill_json(template: str, values: Values) -> str:

@@ -35,7 +35,9 @@ async def test_expectations(expected, reason):
 
 async def test_a_failed_condition_shows_the_value_unless_it_is_secret():
     async with server({"/": {"text": '{"db": {"lag": 3.5}, "api_key": "abc"}'}}) as site:
-        details = [(await probe(get=site.url, require=text))[1].verdict.detail for text in ("db.lag<2", "not has(api_key)")]
+        details = [
+            (await probe(get=site.url, require=text))[1].verdict.detail for text in ("db.lag<2", "not has(api_key)")
+        ]
     assert details == ["db.lag is 3.5, required: db.lag<2", "api_key is ***, required: not has(api_key)"]
 
 
@@ -94,7 +96,9 @@ async def test_loops_end_but_a_cookie_check_is_no_loop():
     async def needs_cookie(request):
         return web.Response(**({} if request.cookies.get("seen") else redirect("/cookie", Set_Cookie="seen=1")))
 
-    async with server({"/a": redirect("/b"), "/b": redirect("/a"), "/endless": endless, "/cookie": needs_cookie}) as site:
+    async with server(
+        {"/a": redirect("/b"), "/b": redirect("/a"), "/endless": endless, "/cookie": needs_cookie}
+    ) as site:
         for path, reason, requests in (("a", "redirect_loop", 5), ("endless", "redirect_loop", 21), ("cookie", "", 2)):
             site.requests.clear()
             assert ((await probe(get=f"{site.url}/{path}", follow=True))[0], len(site.requests)) == (reason, requests)

@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from canary.schedule.check_retries import retry_settings
 from canary.config import CanaryConfig
+from canary.schedule.check_retries import retry_settings
 from fivenines_core.wire import attributes
 from fivenines_core.wire.steps import decode_steps
 from tests.canary.web_server import probe, redirect, server, short
@@ -41,8 +41,14 @@ async def test_a_kept_value_is_escaped_for_its_place():
 
 
 async def test_values_come_from_headers_cookies_and_patterns():
-    headers = [("Location", "/carts/12"), ("Set-Cookie", "a=x%3D; Expires=Wed, 21 Oct 2099 07:28:00 GMT"), ("Set-Cookie", "b=2")]
-    async with server({"/": {"text": "<a href='?p=1&amp;copy=2'>", "content_type": "text/html", "headers": headers}}) as site:
+    headers = [
+        ("Location", "/carts/12"),
+        ("Set-Cookie", "a=x%3D; Expires=Wed, 21 Oct 2099 07:28:00 GMT"),
+        ("Set-Cookie", "b=2"),
+    ]
+    async with server(
+        {"/": {"text": "<a href='?p=1&amp;copy=2'>", "content_type": "text/html", "headers": headers}}
+    ) as site:
         keep = {"h": {"header": "Location", "pattern": r"\d+"}, "c": {"cookie": "a"}, "p": {"pattern": "href='(.*)'"}}
         await probe(steps=[{"get": site.url, "keep": keep}, {"post": "/next", "body": "{{h}} {{c}} {{p}}"}])
     assert (site.requests[1].body, site.requests[1].headers["Cookie"]) == ("12 x= ?p=1&copy=2", "a=x%3D; b=2")
@@ -54,6 +60,7 @@ async def test_values_come_from_headers_cookies_and_patterns():
         ("absent", {"delete": "/carts/{{v}}"}, "value_missing", ["failed", "skipped"]),
         ("empty", {"delete": "/carts/{{v}}"}, "value_missing", ["failed", "skipped"]),
         ("dots", {"delete": "/carts/{{v}}"}, "value_unusable", ["ok", "failed"]),
+        ("lines", {"delete": "/carts", "token": "{{v}}"}, "value_unusable", ["ok", "failed"]),
         ("lines", {"delete": "/carts", "headers": {"X-V": "{{v}}"}}, "value_unusable", ["ok", "failed"]),
     ],
 )
@@ -81,10 +88,17 @@ async def test_cleanups_get_time_after_a_timeout_even_if_one_of_them_hangs():
 
 async def test_steps_inherit_the_journeys_settings_unless_they_have_their_own():
     async with server({"/moved": redirect("/here")}) as site:
-        own = {"get": "/moved", "follow": False, "status": 302, "username": "a", "password": "b", "headers": {"x-a": "2"}}
+        own = {"get": "/moved", "status": 302, "username": "a", "password": "b", "headers": {"x-a": "2"}}
         reason, _ = await probe(steps=[f"{site.url}/moved", own], follow=True, token="t", headers={"X-A": "1"})
     sent = [(request.headers["Authorization"], *request.headers.getall("X-A")) for request in site.requests]
     assert (reason, sent) == ("", [("Bearer t", "1"), ("Bearer t", "1"), ("Basic YTpi", "2")])
+
+
+async def test_a_kept_value_can_be_the_login_of_later_steps():
+    async with server({"/": DOCUMENT}) as site:
+        logins = [{"get": "/", "token": "t{{n}}"}, {"get": "/", "username": "{{n}}", "password": "{{n}}"}]
+        await probe(steps=[{"get": site.url, "keep": {"n": "n"}}, *logins])
+    assert [request.headers.get("Authorization") for request in site.requests] == [None, "Bearer t7", "Basic Nzo3"]
 
 
 async def test_a_kept_url_on_another_origin_gets_no_login():
@@ -117,7 +131,6 @@ def test_a_journey_is_retried_like_a_write_and_head_like_a_read():
         (["http://a.test/", "/{{cart}}"], "step 2 uses {{cart}}, which no earlier step keeps"),
         ([{"get": "http://a.test/", "keep": {"a": "a"}, "expect": "{{a}}"}], "step 1 uses {{a}}"),
         (["http://{{uuid}}.test/"], "cannot be part of the host"),
-        (["http://a.test/", {"get": {"next": None}}], "in quotes"),
         ([{"get": "http://a.test/", "keep": {"a": {"header": "A", "cookie": "b"}}}], "write a JSON path"),
         ([{"head": "http://a.test/", "keep": {"a": "id"}}], "HEAD has no body"),
         ([], "at least 1"),
