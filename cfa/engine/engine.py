@@ -234,7 +234,7 @@ class Engine:
             read_task.cancel()
 
     async def _wait_for_entries(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
-        """Wait up to ``seconds`` for entries, applying operator actions and pings. Return whether they arrived."""
+        """Wait up to ``seconds`` for entries, applying actions and pings. Return whether the entries arrived."""
         action_queued = asyncio.ensure_future(self._actions.queued.wait())
         try:
             futures: set[asyncio.Future[Any]] = {action_queued} if reading is None else {action_queued, reading}
@@ -352,7 +352,7 @@ class Engine:
             if self._monotonic() - yielded_at > YIELD_SECONDS:
                 await asyncio.sleep(0)
                 yielded_at = self._monotonic()
-        return events
+        return events + self._actions.replay(self.cursor + 1)  # no further entry may come
 
     def _record_entry(self, entry: FeedEntry) -> None:
         self.cursor = entry.cursor

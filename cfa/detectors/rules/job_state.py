@@ -13,8 +13,11 @@ from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.wire.ping import Ping
 
 MISSED, NEVER_PINGED, FAILED, UNFINISHED = "job_missed", "job_never_pinged", "job_failed", "job_unfinished"
-MAX_EXCUSED_WINDOWS = 2.0
-"""Beats are no longer excused once fivenines has listened in vain for this many windows in total."""
+MAX_EXCUSED_PERIODS = 2.0
+"""Beats are no longer excused once fivenines has listened in vain for this many periods in total.
+
+A period runs from one ping, or excused beat, to the next deadline.
+"""
 MAX_CLOCK_STEP_SECONDS = 3 * 3_600.0
 """Like cron, treat a larger step back as a correction of the clock, after which the schedule starts again."""
 MAX_HEALTHY_SPANS = 100
@@ -36,8 +39,9 @@ class JobState(msgspec.Struct, kw_only=True):
     """The stored state of a job.
 
     * ``counted_from``: the next ping is the first that the schedule has after this time.
-    * ``off_seconds``, ``off_until``: how long fivenines was off in the current window, and when it was last back.
-    * ``listened_windows``: the sum of the parts of excused windows in which fivenines was listening.
+    * ``off_seconds``: how long fivenines was off in the current period.
+    * ``off_until``: the end of the latest downtime in which the due ping may have been lost.
+    * ``listened_periods``: the sum of the parts of excused periods in which fivenines was listening.
     * ``is_confirmed``: the last run succeeded, and no beat has been excused since.
     * ``output``: the latest output that the current run has logged.
     * ``healthy``: the stretches from one success to another without a failure or an excused beat.
@@ -55,7 +59,7 @@ class JobState(msgspec.Struct, kw_only=True):
     is_confirmed: bool = False
     off_seconds: float = 0.0
     off_until: float | None = None
-    listened_windows: float = 0.0
+    listened_periods: float = 0.0
     healthy: list[Span] = []
 
 
@@ -114,18 +118,18 @@ class Job:
             since = state.healthy.pop()[0] if state.is_confirmed else at
             state.healthy = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)]
             state.failure, state.is_confirmed, state.last_success_at = None, True, at
-        state.output, state.listened_windows = "", 0.0
+        state.output, state.listened_periods = "", 0.0
         self._count_from(at)
 
     def record_downtime(self, start: float, end: float) -> None:
         """Record a time in which no ping could be received."""
         state, (opens_at, closes_at) = self.state, self._window
-        start = max(start, state.last_ping_at or start)
-        overlap = min(end, closes_at) - max(start, opens_at)
+        start = min(end, max(start, state.last_ping_at or start))
+        state.off_seconds += min(end, closes_at) - start
         if closes_at <= start:  # only a shorter schedule does this, and it does not apply to the past
             self._count_from(end)
-        elif overlap > 0 or state.started_at is not None:
-            state.off_seconds, state.off_until = state.off_seconds + max(0.0, overlap), end
+        elif end > max(start, opens_at) or state.started_at is not None:
+            state.off_until = end
         state.started_at = None  # the run's end may have been lost
 
     def advance(self, at: float) -> None:
@@ -152,17 +156,17 @@ class Job:
 
     def _excuse(self) -> bool:
         """Return whether the missed beat is excused, and count it against the limit."""
-        state, (opens_at, closes_at) = self.state, self._window
+        state, period_seconds = self.state, self._window[1] - self.state.counted_from
         if state.off_until is None:
             return False
-        state.listened_windows += max(0.0, 1.0 - state.off_seconds / (closes_at - opens_at))
+        state.listened_periods += max(0.0, 1.0 - state.off_seconds / period_seconds)
         state.is_confirmed = False
-        return state.listened_windows < MAX_EXCUSED_WINDOWS
+        return state.listened_periods < MAX_EXCUSED_PERIODS
 
     def dismiss_failure(self, at: float) -> None:
         """Forget the failure, because an operator has resolved it. The next run must succeed."""
         if self.state.failure is not None:
-            self.state.failure, self.state.listened_windows = None, 0.0
+            self.state.failure, self.state.listened_periods = None, 0.0
             self._count_from(at)
 
     def _fail(self, failure: JobFailure) -> None:

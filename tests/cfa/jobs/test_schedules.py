@@ -161,6 +161,15 @@ def test_restarts_every_twenty_minutes_delay_the_page_by_two_beats(heartbeat):
     assert story.pages() == [pytest.approx(10 + 3 * 24 + 2, abs=1.1)]
 
 
+@BOTH
+def test_a_restart_that_covers_every_deadline_does_not_hide_a_dead_job(heartbeat):
+    story = after_first_run(heartbeat | {"grace": "1m"})
+    for _ in range(5):
+        story.wait(int(story.job().next_due_at - story.now) - 120)
+        story.switch_off(300)
+    assert story.pages() == [pytest.approx(10 + 3 * 24, abs=0.2)]
+
+
 def test_the_end_of_a_run_may_be_lost_too():
     story = after_first_run()
     story.wait(DAY)
