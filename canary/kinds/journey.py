@@ -146,7 +146,8 @@ class _Journey:
     async def _run_step(step: _PreparedStep, probe: Probe, session: Session, deadline: float) -> Trace:
         """Send the request and keep its values, even from a wrong body: a cleanup may need them."""
         settings, trace = step.settings, await step.requester.exchange(probe, session, deadline)
-        if trace.status not in accepted_codes(settings.expect_status):
+        is_own_response = trace.address is not None  # not the token endpoint's
+        if not (is_own_response and trace.status in accepted_codes(settings.expect_status)):
             return trace
         cookies, mismatches = dict(session.cookies.pairs()), []
         for name, source in settings.keep.items():

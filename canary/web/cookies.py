@@ -45,6 +45,9 @@ class CookieJar:
     def __init__(self) -> None:
         self._cookies: dict[tuple[str, str, str], _Cookie] = {}
 
+    def __len__(self) -> int:
+        return len(self._cookies)
+
     def store(self, lines: Iterable[str], target: UrlTarget, now: float) -> None:
         """Apply the ``Set-Cookie`` lines of the response from ``target``. Invalid ones are ignored."""
         for cookie in filter(None, (_parse(line, target, now) for line in lines)):

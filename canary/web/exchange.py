@@ -67,18 +67,15 @@ class Requester:
         self._connection = Connection.POOLED if pooled else Connection.FRESH
         self._is_enough = partial(is_enough, request, {})
         self._login: dict[str, str] | None = None
-        self._message: Message
-        self._encode: Callable[[str], bytes]
+        self._message = Message(request.method, home_url, self._home, {})
+        self._encode: Callable[[str], bytes] = self._message.encode
 
     async def attempt(self, probe: Probe) -> Trace:
         """Make a check's attempt by the probe's deadline. A failure is recorded in the trace, never raised."""
         request = self._request
         if request.follow or request.oauth2:
             return await self.exchange(probe, Session(), probe.deadline)
-        if (login := secret_headers(request)) != self._login:
-            self._login, self._message = login, build_message(request, request.url, self._home, {}).with_headers(login)
-            self._encode = cache(self._message.encode)
-        message = self._message
+        message = self._constant_message()
         attempt = AttemptRequest(
             self._endpoint,
             self._connection,
@@ -135,21 +132,32 @@ class Requester:
     def close(self) -> None:
         """Do nothing: connections belong to the host's pool."""
 
+    def _constant_message(self) -> Message:
+        """Return the request of a check, which changes only with the files of its login."""
+        request = self._request
+        if (login := secret_headers(request)) != self._login:
+            self._login, self._message = login, build_message(request, request.url, self._home, {}).with_headers(login)
+            self._encode = cache(self._message.encode)
+        return self._message
+
     def _first_message(self, session: Session) -> Message:
         request = self._request
+        if not session.values:
+            return self._constant_message()
         try:
             url = fill_url(request.url, session.values)
             is_kept = PLACEHOLDER.match(request.url) is not None
             url, target = resolve_url(session.sent[-1].url, url) if is_kept else (url, split_url(url))
-            return build_message(request, url, target, session.values).with_headers(
-                secret_headers(request, session.values)
-            )
+            login = secret_headers(request, session.values)
+            return build_message(request, url, target, session.values).with_headers(login)
         except ValueError as error:
             raise Mismatch("value_unusable", "{}", error) from error
 
     async def _follow(self, probe: Probe, message: Message, session: Session, deadline: float) -> Trace:
         """Return the trace of the last response, with the address and the connection times of the first."""
         first = trace = await self._send(probe, message, session, deadline)
+        if trace.status not in REDIRECTS:
+            return trace
         repeats = Counter[tuple[str, str, str | None]]()
         while self._request.follow and trace.verdict is None and trace.status in REDIRECTS:
             if not (location := next(iter(trace.header_values("location")), "")):
@@ -213,7 +221,7 @@ class Requester:
             endpoint,
             connection,
             probe.turn,
-            message.encode,
+            self._encode if message is self._message else message.encode,
             deadline,
             address=address,
             settings=settings,
@@ -222,7 +230,8 @@ class Requester:
         trace = await self._tools.http.attempt(attempt)
         if trace.address:
             session.addresses.setdefault(target.origin, trace.address)
-        session.cookies.store(trace.header_values("set-cookie"), cookie_target(message), time())
+        if lines := trace.header_values("set-cookie"):
+            session.cookies.store(lines, cookie_target(message), time())
         return trace
 
     async def _token(self, probe: Probe, deadline: float) -> str | Trace:

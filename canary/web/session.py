@@ -24,7 +24,7 @@ class Session:
 
     def with_cookies(self, message: Message, now: float) -> Message:
         """Return the request with its cookies. They replace those of the same name in a configured header."""
-        cookies = self.cookies.for_request(cookie_target(message), now)
+        cookies = self.cookies.for_request(cookie_target(message), now) if self.cookies else ()
         if not cookies:
             return message
         names = {name for name, _ in cookies}

@@ -43,7 +43,7 @@ class Step(HttpRequest):
     """One request of a journey. Its URL, headers, body and expectations may hold placeholders such as {{cart}}."""
 
     url: Annotated[Line, AfterValidator(_validate_step_url)] = Field(
-        description="A URL, a path on the site of the step before, or a placeholder for a kept URL."
+        description="A URL, a path on the site of the last whole URL, or a placeholder for a kept URL."
     )
     name: Line | None = Field(
         None, min_length=1, max_length=40, description="The step's name in pages and the console."

@@ -462,7 +462,7 @@ async def test_a_sick_hosts_checks_hang_like_its_probes() -> None:
         {"kind": "http", "url": "http://x/", "method": "HEAD", "expect_body": ["ok"]},
         {"kind": "tcp", "host": "x", "port": 70000},
         {"kind": "tcp", "host": "x", "port": 7, "addresses": ["10.0.0.1:0"]},
-        {"kind": "dns", "query": "x", "type": "ANY"},
+        {"kind": "dns", "query": "x", "type": "AXFR"},
         {"kind": "smoke"},
         {"kind": "tls", "host": "x", "name": "two words"},
     ],

@@ -7,7 +7,9 @@ from urllib.parse import parse_qs
 import pytest
 from aiohttp import web
 
-from canary.web import oauth2
+from canary.web import exchange, oauth2
+from canary.web.redirects import is_upgrade
+from canary.web.urls import split_url
 from tests.canary.web_server import canary_host, probe, redirect, server, short
 
 
@@ -133,6 +135,17 @@ async def test_a_chain_stays_at_the_address_that_a_retry_names():
         with canary_host(short(get=site.url, follow=True, addresses=["127.0.0.1", "127.0.0.2"])) as attempt:
             await attempt(address=f"127.0.0.2:{site.port}")
     assert [request.address for request in site.requests] == ["127.0.0.2"] * 2
+
+
+async def test_the_redirect_to_https_keeps_the_address_but_not_the_login(monkeypatch):
+    urls = ("https://shop.test/", "https://www.shop.test/", "https://shop.test:8443/", "http://shop.test:443/")
+    assert [is_upgrade(split_url("http://shop.test/"), split_url(url)) for url in urls] == [True, False, False, False]
+    monkeypatch.setattr(exchange, "is_upgrade", lambda *_: True)  # a test cannot listen on ports 80 and 443
+    hosts = ("127.0.0.2", "127.0.0.3")
+    async with server(hosts=hosts) as secure, server({"/": redirect(secure.url)}, hosts=hosts) as site:
+        with canary_host(short(get=site.url, follow=True, addresses=hosts, token="t")) as attempt:
+            await attempt(address=f"127.0.0.3:{site.port}")
+    assert [(request.address, "Authorization" in request.headers) for request in secure.requests] == [(hosts[1], False)]
 
 
 def dripping(content_type, status=200):
