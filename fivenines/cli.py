@@ -20,6 +20,7 @@ from fivenines.commands import (
     drill,
     fault,
     gate,
+    importing,
     incidents,
     ledger,
     maintenance,
@@ -64,6 +65,7 @@ def _options(
 
 app.command("up")(up.up)
 app.command("watch")(watch.watch)
+app.command("import")(importing.import_checks)
 app.command("demo")(demo.demo)
 app.command("status")(status.status)
 app.command("endpoints")(status.endpoints)

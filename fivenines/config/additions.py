@@ -1,10 +1,11 @@
-"""Add service URLs and ``notify`` entries to the text of ``fivenines.yaml``, keeping its comments and layout (pure).
+"""Add services, their URLs and ``notify`` entries to the text of ``fivenines.yaml``, keeping its comments and layout (pure).
 
-``fivenines watch`` uses this. Text is only inserted, except for the value of a setting that is given again. The result
-is parsed again and must equal the old content plus the additions, so a file in an unsupported YAML style is rejected
-instead of damaged.
+``watch`` and ``import`` use this. Text is only inserted, except for the value of a setting that is given again. The
+result is parsed again and must equal the old content plus the additions, so a file in an unsupported YAML style is
+rejected instead of damaged.
 """
 
+import re
 import textwrap
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -32,6 +33,18 @@ class _IndentingDumper(yaml.SafeDumper):
     def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:  # noqa: ARG002 - PyYAML's
         return super().increase_indent(flow, indentless=False)
 
+    def ignore_aliases(self, data: Any) -> bool:  # noqa: ARG002 - PyYAML's
+        return True
+
+    def represent_sequence(self, tag: str, sequence: Any, flow_style: bool | None = None) -> yaml.SequenceNode:
+        """Write a list of statuses or single words on one line."""
+        is_short = all(isinstance(item, int | str) and re.fullmatch(r"[\w-]+", str(item)) for item in sequence)
+        return super().represent_sequence(tag, sequence, is_short or flow_style)
+
+    def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
+        """Write text with line breaks on one line, with escapes, so that indenting it cannot change it."""
+        return super().represent_scalar(tag, value, '"' if re.search("[\n\x85\u2028\u2029]|^[“„‘]", value) else style)
+
 
 def add_to_config(text: str, services: Services, notify: Notify, settings: ServiceSettings | None = None) -> str:
     """Return ``text`` with the URLs, settings and new ``notify`` entries added, or raise :class:`NotEditable`."""
@@ -48,6 +61,23 @@ def add_to_config(text: str, services: Services, notify: Notify, settings: Servi
                 result = _add_url(result, name, url)
         for entry in notify:
             result = _insert(result, ("notify",), [dict(entry)])
+        after = values_of(parse_document(result, "the new file"), SchemaShape())
+    except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
+        raise NotEditable(str(error)) from error
+    if after != expected:
+        raise NotEditable("its YAML is written in an unusual way")
+    return result
+
+
+def add_sections(text: str, sections: Mapping[str, Any]) -> str:
+    """Return ``text`` with new keys or list entries in its top-level sections, or raise :class:`NotEditable`."""
+    try:
+        expected, result = values_of(parse_document(text, "the file"), SchemaShape()), text
+        for name, addition in sections.items():
+            old = expected.get(name)
+            added = values_of(parse_document(_dump({name: addition}), "the additions"), SchemaShape())[name]
+            expected[name] = [*(old or ()), *added] if isinstance(added, list) else (old or {}) | added
+            result = _insert(result, (name,), addition)
         after = values_of(parse_document(result, "the new file"), SchemaShape())
     except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
         raise NotEditable(str(error)) from error
@@ -158,5 +188,7 @@ def _content_end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> in
 
 
 def _dump(value: dict[str, Any] | list[Any], *, flow: bool = False) -> str:
-    written = yaml.dump(value, Dumper=_IndentingDumper, default_flow_style=flow, sort_keys=False, width=10_000)
+    written = yaml.dump(
+        value, Dumper=_IndentingDumper, default_flow_style=flow, sort_keys=False, width=1_000_000, allow_unicode=True
+    )
     return written.strip() if flow else written

@@ -1,0 +1,91 @@
+"""The files that ``fivenines import`` reads, and the secret files that it writes (shell)."""
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from fnmatch import fnmatch
+from itertools import count
+from pathlib import Path, PurePosixPath
+
+from fivenines.importing.model import Secret
+from fivenines.importing.texts import service_name
+from fivenines_core.io.text_file import read_text_file
+
+_SUFFIXES = (".yaml", ".yml")
+
+
+class SourceFiles:
+    """The files and folders on the command line, and the files that those refer to."""
+
+    def __init__(self, paths: Sequence[Path], output: Path) -> None:
+        """List the folders among ``paths``. The file ``output`` is no source."""
+        self._spellings: dict[Path, str] = {}
+        self.named = [self._spelling(path) for path in paths if not path.is_dir()]
+        self._in_folders = [file for path in paths if path.is_dir() for file in _walk(path)]
+        sources = (file for file in self._in_folders if file.suffix in _SUFFIXES)
+        self.found = [self._spelling(file) for file in sources if file.resolve() != output.resolve()]
+
+    def read(self, file: str) -> str:
+        """Return a file's text. Raises ``ValueError``."""
+        return read_text_file(Path(file))
+
+    def find(self, pattern: str, near: str) -> list[str]:
+        """Return the files for a path that may be one inside a container: those that match its longest end."""
+        parts = PurePosixPath(pattern).parts
+        for start in range(len(parts)):
+            end = PurePosixPath(*parts[start:])
+            if start and start == len(parts) - 1 and end.name.startswith("*"):
+                break  # without its folder, *.yml would match unrelated files
+            folder = Path(near).parent / end.parent
+            matches = []
+            with suppress(OSError, ValueError):
+                matches = sorted(file for file in folder.iterdir() if fnmatch(file.name, end.name) and file.is_file())
+            given = (*map(Path, self.named), *self._in_folders)
+            if matches := matches or [file for file in given if file.absolute().match(str(end))]:
+                return list(dict.fromkeys(map(self._spelling, matches)))
+        return []
+
+    def _spelling(self, path: Path) -> str:
+        """Return one name for all paths to a file, so that it is read once."""
+        return self._spellings.setdefault(path.resolve(), str(path))
+
+
+def _walk(folder: Path) -> Iterator[Path]:
+    """Yield the files below ``folder``, without hidden folders such as .git or the ..data of a ConfigMap."""
+    for parent, folders, names in os.walk(folder):
+        folders[:] = sorted(name for name in folders if not name.startswith(".") and name != "node_modules")
+        yield from (file for name in sorted(names) if (file := Path(parent, name)).is_file())
+
+
+class SecretFiles:
+    """A folder for the secrets that the sources spell out. Existing files are never overwritten."""
+
+    def __init__(self, folder: Path) -> None:
+        """Use ``folder``, which is created when a secret is written."""
+        self._folder = folder
+        self._pending: dict[str, bytes] = {}
+
+    def path_for(self, secret: Secret) -> str:
+        """Return the path of a file that holds the secret, or will."""
+        stem, content = service_name(secret.name), f"{secret.value}\n".encode(errors="replace")
+        for number in count(1):
+            path = self._folder / (stem if number == 1 else f"{stem}-{number}")
+            if not os.path.lexists(path):
+                if self._pending.setdefault(str(path), content) == content:
+                    break
+            elif path.is_file() and os.access(path, os.R_OK) and path.read_bytes() == content:
+                break
+        return str(path)
+
+    def missing(self, paths: Sequence[str]) -> list[str]:
+        """Return those of ``paths`` that have yet to be written."""
+        return [path for path in dict.fromkeys(paths) if path in self._pending]
+
+    def write(self, paths: Sequence[str]) -> None:
+        """Create the files, readable by their owner only. Raises ``OSError``."""
+        if paths and not self._folder.exists():
+            self._folder.mkdir(0o700)
+            (self._folder / ".gitignore").write_text("*\n")
+        for path in paths:
+            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+                file.write(self._pending[path])

@@ -1,0 +1,125 @@
+"""Import the probes that Prometheus has blackbox_exporter make (pure)."""
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import PurePath
+
+from fivenines.importing.blackbox_http import http_check
+from fivenines.importing.blackbox_probers import dns_check, grpc_check, icmp_check, tcp_check
+from fivenines.importing.documents import Files, Section, children, has_key, map_texts, origin, parse_source
+from fivenines.importing.model import Destination, Entry, Findings
+from fivenines.importing.prometheus_jobs import Target, find_targets, is_other_exporter
+from fivenines.importing.prometheus_rules import Rule, apply_rules, read_rules
+from fivenines.importing.texts import duration_text, service_name
+from fivenines_core.io.yaml_tree import Node
+from fivenines_core.model.masking import without_secrets
+
+TIMEOUT_OFFSET_SECONDS = 0.5
+"""blackbox_exporter leaves itself this much of the scrape's timeout."""
+_PROBERS = {"tcp": tcp_check, "dns": dns_check, "icmp": icmp_check, "grpc": grpc_check}
+_STOCK_MODULES = parse_source(
+    """
+    http_2xx: {prober: http, http: {preferred_ip_protocol: ip4}}
+    http_post_2xx: {prober: http, http: {method: POST}}
+    tcp_connect: {prober: tcp}
+    icmp: {prober: icmp}
+    """,
+    "blackbox_exporter's own blackbox.yml",
+)[0].mapping()
+_DEFAULT_VALUE = re.compile(r"(\$\{\w+):?[-=]")
+
+
+def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], findings: Findings) -> None:
+    """Add an entry for each target that the jobs among ``nodes`` pass to a module."""
+    configs = [node for node in nodes if any(has_key(module, "prober") for module in children(node, "modules"))]
+    modules = [pair for config in configs if isinstance(table := config.mapping()["modules"].value, dict) for pair in table.items()]  # fmt: skip
+    known = {name for name, _ in modules}
+    targets = []
+    for target in find_targets(nodes, files, environ, findings.notes):
+        if is_other_exporter(target) and target.module not in (known or _STOCK_MODULES):
+            findings.notes.append(f"{target.node.file}: the job {target.job} is taken to be another exporter's")
+        else:
+            targets.append(target)
+    if not targets:
+        findings.notes += [
+            f"{config.file} has modules only; import it with the jobs that use them" for config in configs
+        ]
+        return
+    rules, destinations = read_rules(nodes, findings.notes), _alertmanagers(nodes)
+    uses = Counter(_label(target) for target in targets)
+    for target in targets:
+        label = _label(target)
+        name = f"{label} ({target.module})" if uses[label] > 1 and target.address else label
+        entry = Entry("blackbox", name, origin(target.node), service=service_name(name), destinations=destinations)
+        findings.entries.append(entry)
+        with entry.translating():
+            if target.problem:
+                raise ValueError(target.problem)
+            module = map_texts(_module(entry, target, modules), lambda text: _DEFAULT_VALUE.sub(r"\1:-", text))
+            _translate(entry, target, Section(module, environ), rules, files)
+
+
+def _label(target: Target) -> str:
+    """Return a name for the target that holds no secret."""
+    if not target.address:
+        return f"job {target.job}"
+    address = re.sub(r"^\w+://([^/@]*@)?|[?#].*", "", target.address)
+    return without_secrets(f"x://{address}").removeprefix("x://").rstrip("/")
+
+
+def _module(entry: Entry, target: Target, modules: list[tuple[str, Node]]) -> Node:
+    """Return the target's module. Of several with its name, the one nearest to the job's file is meant."""
+    if candidates := [module for name, module in modules if name == target.module]:
+        folders = set(PurePath(target.node.file).parents)
+        return max(candidates, key=lambda module: len(folders.intersection(PurePath(module.file).parents)))
+    if not modules and target.module in _STOCK_MODULES:
+        entry.changes.append(f"no blackbox.yml was given, so {target.module} is assumed to be the exporter's own")
+        return _STOCK_MODULES[target.module]
+    raise ValueError(f"its module {target.module} is in none of the files; add the blackbox.yml that has it")
+
+
+def _translate(entry: Entry, target: Target, module: Section, rules: Sequence[Rule], files: Files) -> None:
+    prober, parameters = module.text("prober"), dict(target.parameters)
+    address = _DEFAULT_VALUE.sub(r"\1:-", target.address)
+    module.ignore("http", *_PROBERS)  # only the prober's own section counts
+    if prober == "http":
+        check = http_check(entry, module.section(prober), address, files, parameters.pop("hostname", ""))
+    elif prober in _PROBERS:
+        check = _PROBERS[prober](entry, module.section(prober), address, files)
+    else:
+        raise ValueError(f"fivenines has no check for the prober {prober}")
+    scrape_timeout = min(target.timeout_seconds, target.interval_seconds)
+    available = scrape_timeout - TIMEOUT_OFFSET_SECONDS if scrape_timeout > TIMEOUT_OFFSET_SECONDS else scrape_timeout
+    timeout = min(module.seconds("timeout", available), available)
+    entry.checks = [check]
+    if (instance := target.labels.get("instance", "")) not in (
+        "",
+        target.address,
+        target.exporter,
+    ) and "://" not in instance:
+        entry.settings["title"] = instance
+    entry.settings |= {"every": duration_text(target.interval_seconds), "within": duration_text(timeout)}
+    has_tls = str(next(iter(check.values()))).startswith(("https://", "tls://", "grpcs://")) or "tls" in check
+    apply_rules(entry, rules, target.labels, timeout=timeout, has_tls=has_tls)
+    entry.changes += module.leftovers() + [f"the job's parameter {name} is not imported" for name in parameters]
+
+
+def _alertmanagers(nodes: Sequence[Node]) -> list[Destination]:
+    """Return the Alertmanagers that Prometheus notifies, so that their routes and receivers stay in use."""
+    destinations: dict[str, Destination] = {}
+    for config in (config for node in nodes for config in children(node, "alertmanagers")):
+        with suppress(ValueError):  # Prometheus would not start
+            section = Section(config, {})
+            section.ignore("api_version", "timeout")
+            scheme, prefix = section.text("scheme", "http"), section.text("path_prefix").rstrip("/")
+            for address in (
+                address for group in section.sections("static_configs") for address in group.texts("targets")
+            ):
+                url = f"{scheme}://{address}{prefix}"
+                destination = Destination("blackbox", "alertmanager", origin(config), notify={"alertmanager": url})
+                destination.notes.append("alerts have fivenines' names and labels; check that your routes match them")
+                destination.changes += section.leftovers()
+                destinations.setdefault(url, destination)
+    return list(destinations.values())

@@ -1,0 +1,207 @@
+"""Import the endpoints, external endpoints and suites of Gatus (pure)."""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from fivenines.importing.documents import Files, Section, children, has_key, map_texts, origin
+from fivenines.importing.gatus_alerts import Alerting
+from fivenines.importing.gatus_conditions import json_path
+from fivenines.importing.gatus_endpoint import translate_endpoint
+from fivenines.importing.model import Destination, Entry, Findings, Settings
+from fivenines.importing.requests import secret_setting
+from fivenines.importing.texts import duration_text, service_name
+from fivenines_core.io.yaml_tree import Node
+
+ENDPOINT_INTERVAL_SECONDS = 60.0
+SUITE_INTERVAL_SECONDS = 600.0
+SUITE_TIMEOUT_SECONDS = 300.0
+_DOLLAR = re.compile(r"\$\$(\{?)|\$\{(\w+)(?::?[-=]([^}]*))?\}|\$([A-Za-z_]\w*)")
+_CONTEXT = re.compile(r"\[CONTEXT\]\.([\w.-]+)")
+_JOURNEY_KEYS = ("verify", "proxy", "proxy_password_file", "certificate_file", "key_file", "min_days")
+"""Settings of the connection, which all steps of a journey share."""
+_NOT_IMPORTED = {
+    "maintenance": "plan it with `fivenines maintenance`",
+    "connectivity": "run canaries in several locations to tell a local fault from an outage",
+    "remote": "import the files of those instances too",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class _Setup:
+    """What the entries of a configuration share. ``tokens`` are those of the heartbeats so far."""
+
+    alerting: Alerting
+    files: Files
+    tokens: set[str]
+
+
+def is_gatus(node: Node) -> bool:
+    """Return True for a mapping with Gatus' checks, or with providers that a folder merges with them."""
+    return (
+        any(has_key(child, "url") and has_key(child, "conditions", "name") for child in children(node, "endpoints"))
+        or any(has_key(child, "url") and has_key(child, "conditions") for child in children(node, "services"))
+        or ((window := node.get("maintenance")) is not None and has_key(window, "start"))
+        or any(has_key(child, "name") for child in children(node, "external-endpoints"))
+        or any(has_key(child, "endpoints") for child in children(node, "suites"))
+        or (bool(_providers(node)) and not has_key(node, "scrape_configs", "global"))
+    )
+
+
+def _providers(node: Node) -> dict[str, Node]:
+    alerting = node.get("alerting")
+    if alerting is None or not isinstance(alerting.value, dict):
+        return {}
+    return {kind: provider for kind, provider in alerting.value.items() if isinstance(provider.value, dict)}
+
+
+def import_gatus(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], findings: Findings) -> None:
+    """Add the checks of all Gatus configurations among ``nodes``. As in a folder, they share their providers."""
+    in_kubernetes = any(has_key(node, "apiVersion") for node in nodes)
+    suites = {id(suite) for node in nodes for suite in children(node, "suites")}  # they have endpoints too
+    found = (node for node in nodes if id(node) not in suites and is_gatus(node))
+    configs = [_with_variables(node, findings, escaped=in_kubernetes) for node in found]
+    shared = {kind: provider for config in configs for kind, provider in _providers(config).items()}
+    destinations: dict[str, Destination] = {}
+    tokens: set[str] = set()
+    for config in configs:
+        setup = _Setup(Alerting(shared | _providers(config), environ, destinations), files, tokens)
+        for key, translate in _TRANSLATORS.items():
+            for node in children(config, key):
+                entry = Entry("gatus", f"an entry of {key}", origin(node))
+                findings.entries.append(entry)
+                with entry.translating():
+                    section = Section(node, environ)
+                    _identify(entry, section)
+                    translate(entry, section, setup)
+                    entry.changes += section.leftovers()
+        findings.notes += [
+            f"{origin(setting)}: {key} is not imported; {remedy}"
+            for key, remedy in _NOT_IMPORTED.items()
+            if (setting := config.get(key)) and not _is_disabled(setting)
+        ]
+
+
+def _is_disabled(node: Node) -> bool:
+    return has_key(node, "enabled") and node.mapping()["enabled"].value == "false"
+
+
+def _with_variables(config: Node, findings: Findings, *, escaped: bool) -> Node:
+    """Respell ``$NAME`` and ``$$``. In Kubernetes manifests, ``$${NAME}`` hides a variable of Gatus from Flux."""
+
+    def respell(match: re.Match[str]) -> str:
+        if name := match[2] or match[4]:
+            return f"${{{name}:-{match[3]}}}" if match[3] else f"${{{name}}}"
+        if not match[1]:
+            return "$"
+        reading = "a variable, as after Flux" if escaped else "text, as by Gatus; remove one $ to make it a variable"
+        findings.notes.append(f"{config.file}: $${{NAME}} is read as {reading}")
+        return "${" if escaped else "$${"
+
+    return map_texts(config, lambda text: _DOLLAR.sub(respell, text))
+
+
+def _identify(entry: Entry, section: Section) -> None:
+    name, group = section.text("name").strip(), section.text("group").strip()
+    if not name:
+        raise ValueError("it has no name, which Gatus refuses too")
+    entry.name = f"{group} / {name}" if group else name
+    entry.service = service_name(f"{group} {name}")
+    if entry.name != entry.service:
+        entry.settings["title"] = entry.name
+    section.ignore("ui", "extra-labels")
+    if not section.flag("enabled", default=True):
+        raise ValueError("it is disabled")
+    section.ignore("maintenance-windows")
+    if children(section.node, "maintenance-windows"):
+        entry.changes.append("maintenance-windows are not imported; plan them with `fivenines maintenance`")
+
+
+def _endpoint(entry: Entry, endpoint: Section, setup: _Setup) -> None:
+    interval = endpoint.seconds("interval", ENDPOINT_INTERVAL_SECONDS)
+    translation = translate_endpoint(entry, endpoint, setup.files)
+    entry.checks = [translation.check, *translation.extra_checks]
+    entry.settings |= {"every": duration_text(interval), "within": duration_text(translation.timeout_seconds)}
+    setup.alerting.apply(entry, endpoint, interval)
+
+
+def _heartbeat(entry: Entry, endpoint: Section, setup: _Setup) -> None:
+    interval = endpoint.section("heartbeat").seconds("interval")
+    if not interval and (interval := endpoint.seconds("interval")):
+        entry.changes.append("interval is outside heartbeat, so Gatus never misses the job; it is imported as meant")
+    if not interval:
+        raise ValueError("it has no heartbeat.interval; add one, since a heartbeat needs a schedule, and import again")
+    token = endpoint.text("token")
+    if token in setup.tokens or not re.fullmatch(r"[\w-]{16,128}|.*\$\{.*", token, re.ASCII):
+        variable = re.sub(r"\W", "_", f"PING_TOKEN_{entry.service}").upper()
+        entry.notes.append(f"a ping URL needs a long token of its own; set {variable} to `openssl rand -hex 16`")
+        token = f"${{{variable}}}"
+    setup.tokens.add(token)
+    entry.notes.append("the job must now request /ping/TOKEN on the console's port, or /ping/TOKEN/fail")
+    setup.alerting.apply(entry, endpoint, interval)
+    if entry.settings.pop("page_after", "0s") != "0s":
+        entry.notes.append("the first missed or failed run pages, whatever the failure-threshold")
+    schedule = {"every": duration_text(interval), "grace": duration_text(min(max(interval / 10, 10), 3600))}
+    entry.settings["heartbeat"] = schedule | secret_setting("token", token, f"{entry.service}-token")
+
+
+def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:
+    interval = suite.seconds("interval", SUITE_INTERVAL_SECONDS)
+    context = suite.node.get("context")
+    values = {".".join(map(str, keys)): leaf.text() for keys, leaf in context.leaves()} if context else {}
+    suite.ignore("context", "endpoints")
+    steps: list[Settings] = []
+    journey: Settings = {}
+    timeouts = []
+    for node in children(suite.node, "endpoints"):
+        endpoint = suite.wrap(_with_context(node, values))
+        step, timeout = _step(entry, endpoint, setup.files)
+        values |= {key: f"{{{{{_kept_name(key)}}}}}" for key in endpoint.pairs("store")}
+        connection = {key: step.pop(key) for key in _JOURNEY_KEYS if key in step}
+        if steps and connection != journey:
+            entry.changes.append(f"all steps share these settings: {', '.join(journey | connection)}")
+        journey |= connection
+        steps.append(step)
+        timeouts.append(timeout)
+        setup.alerting.apply(entry, endpoint, interval)
+        entry.changes += endpoint.leftovers()
+    entry.notes.append("the steps share cookies, and one timeout, which is the sum of theirs")
+    within = min(suite.seconds("timeout", SUITE_TIMEOUT_SECONDS), sum(timeouts))
+    entry.checks = [journey | {"steps": steps}]
+    entry.settings |= {"every": duration_text(interval), "within": duration_text(within)}
+
+
+def _with_context(node: Node, values: Mapping[str, str]) -> Node:
+    def value(match: re.Match[str]) -> str:
+        if match[1] not in values:
+            raise ValueError(f"{match[0]} is neither in its context nor stored by an earlier endpoint")
+        return values[match[1]]
+
+    return map_texts(node, lambda text: _CONTEXT.sub(value, text))
+
+
+def _step(entry: Entry, endpoint: Section, files: Files) -> tuple[Settings, float]:
+    translation = translate_endpoint(entry, endpoint, files)
+    if translation.kind != "http" or translation.extra_checks:
+        raise ValueError("only HTTP requests can be steps")
+    if any("[RESPONSE_TIME]" in condition for condition in endpoint.texts("conditions")):
+        entry.changes.append("[RESPONSE_TIME] limits all steps together, not each one")
+    endpoint.ignore("ui", "interval", "group", "extra-labels")
+    endpoint.section("client").ignore("store-cookies")
+    step: Settings = {"name": service_name(endpoint.text("name"))} | translation.check
+    for key, source in endpoint.pairs("store").items():
+        if not re.match(r"\[BODY\]($|[.\[])", source):
+            raise ValueError(f"a step cannot keep {source}")
+        path = source.removeprefix("[BODY]")
+        step.setdefault("keep", {})[_kept_name(key)] = json_path(path) if path else {"pattern": r"(?s)(\S(?:.*\S)?)"}
+    if endpoint.flag("always-run"):
+        step["always"] = True
+    return step, translation.timeout_seconds
+
+
+def _kept_name(key: str) -> str:
+    return re.sub(r"\W", "_", key, flags=re.ASCII)
+
+
+_TRANSLATORS = {"endpoints": _endpoint, "services": _endpoint, "suites": _suite, "external-endpoints": _heartbeat}
+"""By the key of their list. Gatus 3 called its endpoints services."""

@@ -1,0 +1,242 @@
+"""Turn the conditions of one Gatus endpoint into the expectations of a check (pure)."""
+
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+
+from fivenines.importing.gatus_conditions import Condition, json_path, number, parse_condition, whole_number
+from fivenines.importing.model import Entry, Settings
+from fivenines.importing.patterns import escape, from_glob
+from fivenines.importing.requests import CERTIFICATE_NOTE
+from fivenines.importing.texts import ALL_STATUSES, has_variable, one_or_list, plain_number, status_setting
+
+_RCODES = ("NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED")
+_JOINED = re.compile(r" (&&|\|\|) (?=(?:len\(|has\()?\[[A-Z_]+\])")
+_DAY_MS = 86_400_000
+
+
+class Expectations:
+    """Collects the settings for an endpoint's conditions, and records each difference on the entry.
+
+    ``kind`` is the URL's scheme, with ``http`` for https too, and ``dns`` for a query.
+    """
+
+    def __init__(self, entry: Entry, kind: str, texts: Sequence[str]) -> None:
+        """Translate the conditions ``texts``. Raises ``ValueError`` if no check can stand for them."""
+        self._entry, self._kind = entry, kind
+        self._statuses = set(ALL_STATUSES)
+        self._rcodes = list(_RCODES)
+        self._lists: dict[str, list[str]] = {}
+        self._settings: Settings = {}
+        self.max_seconds = float("inf")
+        self.addresses: list[str] = []
+        """The addresses that the host name must resolve to."""
+        self.reply_patterns: list[str] = []
+        """Patterns for what a TCP server replies."""
+        if not texts:
+            raise ValueError("it has no conditions, which Gatus refuses too")
+        self._conditions = [condition for text in texts for condition in self._parse(text)]
+        for condition in self._conditions:
+            if not self._translate(condition):
+                entry.changes.append(f"the condition {condition.text} is not imported")
+        if self._conditions and all(condition.holds_without_response for condition in self._conditions):
+            entry.changes.append("Gatus shows it as up while it is unreachable; here that is a failure")
+        if not self._statuses or not self._rcodes:
+            raise ValueError("no response can meet all its conditions")
+
+    @property
+    def settings(self) -> Settings:
+        """The settings of the check."""
+        settings = self._settings | {key: one_or_list(values) for key, values in self._lists.items()}
+        if self._kind == "http":
+            return {"status": status_setting(self._statuses)} | settings
+        if self._kind == "dns" and self._rcodes != ["NOERROR"]:
+            settings["expect_rcode"] = one_or_list(self._rcodes)
+        return settings
+
+    def _parse(self, text: str) -> list[Condition]:
+        """Parse one condition. Gatus has no ``&&`` and ``||``; they are read as their author meant them."""
+        pieces = _JOINED.split(text)
+        parsed = [parse_condition(piece) for piece in pieces[::2]]
+        conditions, joiners = [condition for condition in parsed if condition], set(pieces[1::2])
+        if joiners == {"||"} and all(parsed):
+            conditions = _alternatives(conditions)
+        if not conditions or not all(parsed) or len(joiners) > 1:
+            self._entry.changes.append(f"the condition {text} is not imported")
+            return []
+        if joiners:
+            self._entry.changes.append(f"Gatus has no {joiners.pop()} and misreads {text}; it is imported as meant")
+        return conditions
+
+    def _translate(self, condition: Condition) -> bool:
+        """Add the settings for one condition; return False if there are none."""
+        if condition.placeholder == "BODY":
+            return self._body(condition)
+        if condition.function or condition.path or has_variable(condition.value):
+            return False
+        match condition.placeholder, self._kind:
+            case "STATUS", "http":
+                self._statuses = {status for status in self._statuses if condition.holds(str(status))}
+            case "STATUS", "ssh":
+                return condition.holds("0")
+            case "DNS_RCODE", "dns":
+                self._rcodes = [rcode for rcode in self._rcodes if condition.holds(rcode)]
+            case "CONNECTED", _:
+                if not condition.holds("true"):
+                    raise ValueError(f"{condition.text} expects a failure, which no check can")
+            case "RESPONSE_TIME", _ if condition.operator in ("<", "<=") and whole_number(condition.value) > 0:
+                self.max_seconds = min(self.max_seconds, whole_number(condition.value) / 1000)
+                self._entry.notes.append("a limit on [RESPONSE_TIME] became within, which also counts connecting")
+            case "CERTIFICATE_EXPIRATION", "http" | "tls" | "starttls" if condition.operator in (">", ">="):
+                self._certificate(condition)
+            case "IP", _ if condition.operator == "==" and re.fullmatch(r"[0-9a-fA-F.:]+", condition.value):
+                self.addresses.append(condition.value)
+            case _:
+                return False
+        return True
+
+    def _certificate(self, condition: Condition) -> None:
+        if number(condition.value) is None:
+            self._entry.changes.append(f"Gatus reads {condition.value} as 0 in {condition.text}; the default applies")
+            return
+        self._settings["min_days"] = plain_number(whole_number(condition.value) / _DAY_MS)
+        self._entry.notes.append(CERTIFICATE_NOTE)
+
+    def _body(self, condition: Condition) -> bool:
+        if condition.value in ('""', "''"):
+            self._entry.changes.append(f"Gatus compares with the quote marks in {condition.text}; imported as meant")
+            condition = replace(condition, value="")
+        elif re.fullmatch(r"""(["']).*\1""", condition.value):
+            self._entry.notes.append(f"as in Gatus, the quote marks in {condition.text} are part of the value")
+        if self._kind == "http":
+            return self._json(condition) if condition.path or condition.function else self._text(condition)
+        if self._kind in ("grpc", "grpcs"):
+            return condition.path == ".status" and condition.operator == "==" and condition.value == "SERVING"
+        if condition.path or condition.function or not condition.is_equality:
+            return False
+        if self._kind == "dns":
+            return self._record(condition)
+        if self._kind in ("tcp", "tls") and condition.operator == "==":
+            self.reply_patterns.append(_whole(condition, r"^\s*", r"\s*$"))
+            return True
+        return False
+
+    def _record(self, condition: Condition) -> bool:
+        """Expect a DNS record. Its value ends the line, after the type, an MX priority or a quote mark."""
+        key = "any" if condition.operator == "==" else "none"
+        if not condition.value:
+            self._settings["min_answers"] = 1
+            return key == "none"
+        pattern = _whole(condition, r'\tIN\t\w+\t(?:\d+ |")?', '"?$')
+        self._settings.setdefault("answers", {}).setdefault(key, []).append(pattern)
+        self._entry.notes.append("[BODY] is compared with every record of a DNS answer; Gatus takes the last one")
+        return True
+
+    def _text(self, condition: Condition) -> bool:
+        """Compare the whole body."""
+        if not condition.is_equality:
+            return self._order(condition, "$")
+        wanted = condition.operator == "=="
+        if not condition.value:
+            self._add("lacks_pattern" if wanted else "expect_body_pattern", r"\S")
+        elif part := re.fullmatch(r"\*([^*?\[\\]+)\*", condition.glob or ""):
+            self._add("expect_body" if wanted else "lacks", part[1])
+        elif wanted and condition.glob is None and condition.options == [condition.value]:
+            return bool(self._settings.setdefault("expect_whole_body", condition.value) == condition.value)
+        else:
+            self._add("expect_body_pattern" if wanted else "lacks_pattern", _whole(condition, r"^\s*", r"\s*$"))
+        return True
+
+    def _json(self, condition: Condition) -> bool:
+        path = json_path(condition.path)
+        if condition.function == "has":
+            return self._presence(condition, path)
+        if condition.function == "len" and not condition.path:
+            return self._body_length(condition)
+        subject = f"len({path})" if condition.function else path
+        if condition.holds_without_response and not self._is_required(condition.path):
+            self._entry.changes.append(f"{condition.text} holds in Gatus if the field is missing; here that fails")
+        if not condition.is_equality:
+            return self._order(condition, subject)
+        negation = "not " if condition.operator == "!=" else ""
+        if condition.glob is not None:
+            self._add("require", f"{subject} {negation}matches '{from_glob(condition.glob)}'")
+            return True
+        spellings = [spelling for option in condition.options for spelling in _spellings(option)]
+        if condition.function:
+            spellings = [spelling for spelling in spellings if spelling.isdigit()]
+        if len(spellings) == 1:
+            self._add("require", f"{subject} {condition.operator} {spellings[0]}")
+        elif spellings:
+            self._add("require", f"{subject} {negation}in [{', '.join(spellings)}]")
+        return bool(spellings)
+
+    def _presence(self, condition: Condition, path: str) -> bool:
+        if (wanted := condition.holds("true")) == condition.holds("false"):
+            return False
+        if condition.path:
+            self._add("require", f"has({path})" if wanted else f"not has({path})")
+        else:
+            self._add("expect_body_pattern" if wanted else "lacks_pattern", r"\S")
+        return True
+
+    def _body_length(self, condition: Condition) -> bool:
+        """Gatus counts the items of a JSON list, and the bytes of any other body."""
+        if not condition.holds("0") and condition.holds("1") and condition.operator in (">", ">=", "!="):
+            self._add("lacks_pattern", r"\A(\[\s*\])?\Z")
+            return True
+        self._entry.changes.append(f"{condition.text} now needs a JSON body; of any other, Gatus counts the bytes")
+        return self._order(condition, "len($)")
+
+    def _order(self, condition: Condition, subject: str) -> bool:
+        """Compare numbers. Gatus cuts off fractions, so for it ``> 5`` begins at 6."""
+        operator, limit = condition.operator, number(condition.value)
+        if limit is None:
+            return False
+        if limit != int(limit):
+            self._entry.changes.append(f"Gatus cuts off the fraction in {condition.text}; it is imported as meant")
+        elif operator in (">", "<=") and limit >= 0 and not condition.function:
+            operator, limit = {">": ">=", "<=": "<"}[operator], limit + 1
+        self._add("require", f"{subject} {operator} {int(limit) if limit == int(limit) else limit}")
+        return True
+
+    def _is_required(self, path: str) -> bool:
+        """Return True if some condition fails in Gatus when the field at ``path`` is missing."""
+        return any(other.path == path and not other.holds_without_response for other in self._conditions)
+
+    def _add(self, key: str, value: str) -> None:
+        self._lists.setdefault(key, []).append(value)
+
+
+def _alternatives(conditions: list[Condition]) -> list[Condition]:
+    """Join ``X == a || X == b`` into ``X == any(a, b)``; return nothing for any other alternatives."""
+    first = conditions[0]
+    if first.placeholder == "STATUS" and all(other.placeholder == "STATUS" for other in conditions):
+        options = [str(code) for code in ALL_STATUSES if any(other.holds(str(code)) for other in conditions)]
+    elif all(
+        replace(other, text="", value="") == replace(first, text="", value="", operator="==") for other in conditions
+    ):
+        options = [option for other in conditions for option in other.options]
+    else:
+        return []
+    if any(other.glob is not None for other in conditions):
+        return []
+    return [replace(first, operator="==", value=f"any({', '.join(options)})")]
+
+
+def _whole(condition: Condition, start: str, end: str) -> str:
+    """Return a pattern for the condition's value between ``start`` and ``end``."""
+    if condition.glob is not None:
+        return from_glob(condition.glob, start, end)
+    options = "|".join(map(escape, condition.options))
+    return f"{start}(?:{options}){end}" if len(condition.options) > 1 else f"{start}{options}{end}"
+
+
+def _spellings(value: str) -> list[str]:
+    """Return the JSON values that equal ``value`` for Gatus, which compares them as text."""
+    if re.fullmatch(r"true|false|-?(0|[1-9][0-9]*)(\.[0-9]*[1-9])?", value):
+        return [value, f'"{value}"']
+    if re.fullmatch(r"[A-Za-z][A-Za-z_]*", value) and value.lower() not in ("null", "true", "false"):
+        return [value]
+    return [json.dumps(value, ensure_ascii=False)]

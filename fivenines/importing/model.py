@@ -1,0 +1,91 @@
+"""The result of reading another tool's files: entries, destinations and remarks on them (pure).
+
+Settings are held as they are written in ``fivenines.yaml``, so ``${NAME}`` in a text is a variable.
+"""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+Status = Literal["same", "changed", "left out"]
+Settings = dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Secret:
+    """The value of a ``*_file`` setting whose file has yet to be written. ``name`` suggests the file's name."""
+
+    name: str
+    value: str = field(repr=False)
+
+
+@dataclass(slots=True, eq=False)
+class Item:
+    """A check or destination of the source.
+
+    ``changes`` are differences in what is sent or in what counts as healthy. ``notes`` are worth knowing, but change
+    neither.
+    """
+
+    tool: str
+    name: str
+    origin: str
+    changes: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    omission: str | None = None
+
+    @property
+    def status(self) -> Status:
+        """The verdict on the translation."""
+        return "left out" if self.omission else "changed" if self.changes else "same"
+
+    @property
+    def reasons(self) -> list[str]:
+        """The reasons for a status other than ``same``."""
+        return [self.omission] if self.omission else list(dict.fromkeys(self.changes))
+
+    @contextmanager
+    def translating(self) -> Iterator[None]:
+        """Leave the item out if the block raises ``ValueError``, so that one bad item does not stop the others."""
+        try:
+            yield
+        except ValueError as error:
+            self.omission = str(error)
+        except re.error as error:
+            self.omission = f"it has an invalid pattern: {error}"
+
+
+@dataclass(slots=True, eq=False)
+class Destination(Item):
+    """A notification channel. ``notify`` is its entry in a ``notify`` list."""
+
+    notify: Settings = field(default_factory=dict)
+
+
+@dataclass(slots=True, eq=False)
+class Entry(Item):
+    """One check of the source. It becomes a service of its own, because the source alerts on it by itself."""
+
+    service: str = ""
+    settings: Settings = field(default_factory=dict)
+    """The settings of the service, such as ``every``."""
+    checks: list[Settings] = field(default_factory=list)
+    destinations: list[Destination] = field(default_factory=list)
+    present: bool = False
+    """True if the file has this service already."""
+
+
+@dataclass(slots=True)
+class Findings:
+    """Everything that was read. ``notes`` concern a whole setup; ``problems`` are files that could not be read."""
+
+    entries: list[Entry] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
+
+    @property
+    def destinations(self) -> list[Destination]:
+        """The destinations that the entries use, each once."""
+        return list(dict.fromkeys(destination for entry in self.entries for destination in entry.destinations))

@@ -1,0 +1,155 @@
+"""Decide what to add to ``fivenines.yaml``: the services' names, what is there already, and what they share (pure)."""
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from itertools import count
+from typing import Any
+
+from fivenines.importing.model import Entry, Findings, Secret, Settings
+from fivenines.importing.requests import METHOD_KEYS
+from fivenines.importing.texts import map_values, scalars
+from fivenines_core.model.plain_text import one_line, shorten
+
+MAX_TITLE_CHARS = 60
+SHARED_KEYS = ("every", "within", "page_after", "follow")
+"""The settings that may move to ``defaults``."""
+_TARGET_KEYS = (*METHOD_KEYS, "url", "checks", "")
+_HARMLESS_DEFAULTS = ("objective", "excerpt", "quorum", "remind", "runbook", "owner")
+
+Validate = Callable[[Settings], str | None]
+"""Returns what is wrong with a configuration, or None."""
+NameSecret = Callable[[Secret], str]
+"""Returns the path of the file for a secret."""
+
+
+def plan_additions(findings: Findings, existing: Settings, validate: Validate, name_secret: NameSecret) -> Settings:
+    """Return the sections to add to a file that has the values ``existing``, and complete the entries' reports.
+
+    ``existing`` has every single value as text, as it is written.
+    """
+
+    def with_paths(settings: Settings) -> Settings:
+        return dict(map_values(settings, lambda value: name_secret(value) if isinstance(value, Secret) else value))
+
+    for destination in findings.destinations:
+        destination.notify = with_paths(destination.notify)
+        destination.omission = destination.omission or validate({"notify": [destination.notify]})
+    definitions = {entry: with_paths(_definition(entry)) for entry in findings.entries if not entry.omission}
+    if validate({"services": {f"s{index}": service for index, service in enumerate(definitions.values())}}):
+        for entry, service in definitions.items():
+            entry.omission = validate({"services": {entry.service: service}})
+    new = dict(
+        _new_services({entry: service for entry, service in definitions.items() if not entry.omission}, existing)
+    )
+    if not new:
+        return {}
+    is_first = not existing.get("services") and not existing.get("canary")
+    defaults = _common_settings(list(new.values())) if is_first and not existing.get("defaults") else {}
+    inherited = {"follow": "false"} | (existing.get("defaults") or _as_text(defaults))
+    notify = _route(new, existing, findings.notes, is_first=is_first)
+    if others := [key for key in existing.get("defaults") or {} if key not in (*SHARED_KEYS, *_HARMLESS_DEFAULTS)]:
+        findings.notes.append(f"the file's defaults also apply to the new services: {', '.join(others)}")
+    services = {entry.service: _shortened(service, inherited) for entry, service in new.items()}
+    return {key: value for key, value in (("defaults", defaults), ("notify", notify), ("services", services)) if value}
+
+
+def _definition(entry: Entry) -> Settings:
+    """Return the entry as a service. A single check is written directly under it."""
+    title = {"title": shorten(one_line(entry.settings["title"]), MAX_TITLE_CHARS)} if "title" in entry.settings else {}
+    checks = [
+        {key: value for key, value in check.items() if (key, value) != ("status", 200) or "get" not in check}
+        for check in entry.checks
+    ]
+    return title | (checks[0] if len(checks) == 1 else {"checks": checks} if checks else {}) | entry.settings | title
+
+
+def _as_text(value: Any) -> Any:
+    return map_values(value, lambda item: str(item).lower() if isinstance(item, bool) else str(item))
+
+
+def _targets(service: Any) -> frozenset[str]:
+    """Return the URLs that a service probes, however it is written."""
+    if isinstance(service, dict):
+        service = {key: value for key, value in service.items() if key != "notify"}
+    return frozenset(str(value) for key, value in scalars(service) if key in _TARGET_KEYS)
+
+
+def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> Iterator[tuple[Entry, Settings]]:
+    """Name each entry, and yield those that the file lacks.
+
+    A service is there already if one with its name has the same targets, or one with any name has the same settings.
+    """
+    services, defaults = existing.get("services") or {}, {"follow": "false"} | (existing.get("defaults") or {})
+    by_targets: dict[frozenset[str], list[str]] = {}
+    for name, service in services.items():
+        by_targets.setdefault(_targets(service), []).append(name)
+    wanted = {entry.service for entry in definitions}
+    claimed: set[str] = set()
+    for entry, service in definitions.items():
+        candidates = [name for name in by_targets.get(_targets(service), ()) if name not in claimed]
+        numbered = (entry.service if number == 1 else f"{entry.service}-{number}" for number in count(1))
+        name = next(name for name in numbered if name in candidates or (name not in claimed and name not in services))
+        if name not in services:
+            renamed = (other for other in candidates if other not in wanted)
+            name = next((other for other in renamed if not _differences(service, services[other], defaults)), name)
+        entry.service, entry.present = name, name in services
+        claimed.add(name)
+        if not entry.present:
+            yield entry, service
+        elif differences := _differences(service, services[name], defaults):
+            entry.changes.append(f"the file's service is kept, although it differs in {', '.join(differences)}")
+
+
+def _differences(service: Settings, written: Any, defaults: Settings) -> list[str]:
+    """Return the keys of ``service`` that the file has with another value."""
+    actual = defaults | (written if isinstance(written, dict) else {"url": written})
+    actual = {"get": actual.get("url")} | actual
+    return [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
+
+
+def _common_settings(services: list[Settings]) -> Settings:
+    """Return the most frequent value of each setting that every service it applies to has, if several share it."""
+    probed = [service for service in services if "heartbeat" not in service]
+    common = {}
+    for key in SHARED_KEYS:
+        values = [service[key] for service in probed if key in service]
+        if values and (key == "follow" or len(values) == len(probed)):
+            value, users = Counter(values).most_common(1)[0]
+            if users > 1 and value is not False:
+                common[key] = value
+    return common
+
+
+def _route(new: Mapping[Entry, Settings], existing: Settings, notes: list[str], *, is_first: bool) -> list[Settings]:
+    """Return the new entries of the top-level ``notify``; give the other destinations to their services.
+
+    The top-level list gets every incident, so it takes only destinations that all services of the file have.
+    """
+    written = existing.get("notify") or []
+    present = written if isinstance(written, list) else [written]
+    own = {entry: [each.notify for each in entry.destinations if not each.omission] for entry in new}
+    shared = [
+        notice for notice in next(iter(own.values())) if is_first and all(notice in rest for rest in own.values())
+    ]
+    for entry, notices in own.items():
+        if not notices and not present and any(own.values()):
+            entry.notes.append("it has no destination, so its incidents go only to the log and the console")
+        if rest := _unique([notice for notice in notices if notice not in shared and _as_text(notice) not in present]):
+            new[entry]["notify"] = rest
+    if any(notice not in _as_text(notices) for notice in present for notices in own.values()):
+        notes.append("the destinations in the file's notify also get the incidents of the new services")
+    elif not present and not shared:
+        notes.append("add a top-level notify: it gets every incident, also those about fivenines itself")
+    return _unique([notice for notice in shared if _as_text(notice) not in present])
+
+
+def _unique(notices: list[Settings]) -> list[Settings]:
+    return [notice for index, notice in enumerate(notices) if notice not in notices[:index]]
+
+
+def _shortened(service: Settings, inherited: Settings) -> Any:
+    """Drop what the service inherits. If only a URL is left, return that."""
+    own = {
+        key: value for key, value in service.items() if key not in SHARED_KEYS or inherited.get(key) != _as_text(value)
+    }
+    return next(iter(own.values())) if own.keys() in ({"get"}, {"url"}) else own

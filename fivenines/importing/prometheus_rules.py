@@ -1,0 +1,91 @@
+"""Read the thresholds of probes from Prometheus' alerting rules (pure)."""
+
+import math
+import re
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Literal
+
+from fivenines.importing.documents import Section, has_key, origin
+from fivenines.importing.model import Entry
+from fivenines.importing.patterns import from_go
+from fivenines.importing.relabeling import Labels
+from fivenines.importing.texts import duration_text, plain_number
+from fivenines_core.io.yaml_tree import Node
+
+Meaning = Literal["down", "up", "certificate", "slow"]
+_SELECTOR = re.compile(r"""\{((?:[^{}"']|"(?:\\.|[^"\\])*"|'[^']*')*)\}""")
+_MATCHER = re.compile(r"""(\w+)\s*(=~|!~|!=|=)\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)')""")
+_PRODUCT = r"\d[\d.]*(?:\*\d[\d.]*)*"
+_SHAPES: tuple[tuple[Meaning, str], ...] = (
+    ("down", r"probe_success(?:==0|<1|!=1)(?:andup==1)?"),
+    ("up", r"probe_success(?:==1|>0|!=0)"),
+    ("certificate", rf"probe_ssl_earliest_cert_expiry-time(?P<unit>(?:/\d[\d.]*)*)<=?(?P<limit>{_PRODUCT})"),
+    ("slow", rf"(?:avg_over_time)?probe_(?:http_|icmp_)?duration_seconds(?:\[\w+\])?>=?(?P<limit>{_PRODUCT})"),
+)
+"""The expressions that are understood, without their selectors, spaces and parentheses."""
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """An alerting rule. ``seconds`` is its ``for`` if it concerns success, or else its limit."""
+
+    meaning: Meaning
+    matchers: tuple[tuple[str, re.Pattern[str], bool], ...]
+    seconds: float
+
+    def selects(self, labels: Labels) -> bool:
+        """Return True if the rule applies to a target with ``labels``."""
+        return all(bool(pattern.fullmatch(labels.get(name, ""))) == wanted for name, pattern, wanted in self.matchers)
+
+
+def read_rules(nodes: Iterable[Node], notes: list[str]) -> list[Rule]:
+    """Return the rules about probes, and add a note on each one that is not understood."""
+    rules = []
+    for node in (node for node in nodes if has_key(node, "alert") and has_key(node, "expr")):
+        if "probe_" not in str(node.mapping()["expr"].value):
+            continue
+        rule = None
+        with suppress(ValueError):
+            rule = _parse(Section(node, {}))
+        if rule:
+            rules.append(rule)
+        else:
+            notes.append(f"{origin(node)}: the alert {node.mapping()['alert'].value} is not imported")
+    return rules
+
+
+def _parse(rule: Section) -> Rule | None:
+    expression = rule.text("expr")
+    bare = re.sub(r"[\s()]", "", _SELECTOR.sub("", expression))
+    selector = _SELECTOR.search(expression)
+    matchers = tuple(_matcher(*parts) for parts in _MATCHER.findall(selector[1] if selector else ""))
+    for meaning, shape in _SHAPES:
+        if match := re.fullmatch(shape, bare):
+            factors = re.findall(r"[\d.]+", "*".join(match.groups()))
+            return Rule(meaning, matchers, math.prod(map(float, factors)) if factors else rule.seconds("for"))
+    return None
+
+
+def _matcher(name: str, operator: str, double_quoted: str, single_quoted: str) -> tuple[str, re.Pattern[str], bool]:
+    value = re.sub(r"\\(.)", r"\1", double_quoted or single_quoted)
+    return name, re.compile(from_go(value) if "~" in operator else re.escape(value)), not operator.startswith("!")
+
+
+def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout: float, has_tls: bool) -> None:
+    """Give the entry the thresholds at which the first rule that applies to it would fire."""
+
+    def limits(meaning: Meaning) -> list[float]:
+        return [rule.seconds for rule in rules if rule.meaning == meaning and rule.selects(labels)]
+
+    if limits("up"):
+        raise ValueError("an alert expects this probe to fail, which no check can")
+    if waits := limits("down"):
+        entry.settings["page_after"] = duration_text(min(waits))
+    else:
+        entry.notes.append("no imported alert rule covers it, so page_after has its default")
+    if (slow := limits("slow")) and 0 < min(slow) < timeout:
+        entry.settings["slow"] = duration_text(min(slow))
+    if has_tls and (expiry := limits("certificate")):
+        entry.checks[0]["min_days"] = plain_number(max(expiry) / 86_400)

@@ -1,0 +1,57 @@
+"""Apply Prometheus' relabelling rules to the labels of a target (pure)."""
+
+import re
+from collections.abc import Iterable
+
+from fivenines.importing.documents import Section
+from fivenines.importing.patterns import from_go, grouped
+
+Labels = dict[str, str]
+_REFERENCE = re.compile(r"\$\$|\$\{(\w+)\}|\$(\w+)")
+
+
+def relabel(labels: Labels, rules: Iterable[Section]) -> Labels | None:
+    """Return the labels after ``rules``, or None if they drop the target. Raises ``ValueError`` for an unknown rule.
+
+    The keys may be spelled as in prometheus.yml or as in a Kubernetes resource.
+    """
+    labels = dict(labels)
+    for rule in rules:
+        sources = rule.texts("source_labels") or rule.texts("sourceLabels")
+        target = rule.text("target_label") or rule.text("targetLabel")
+        value = rule.text("separator", ";").join(labels.get(source, "") for source in sources)
+        pattern = re.compile(grouped(from_go(rule.text("regex", "(.*)"))), re.DOTALL)
+        replacement, found = rule.text("replacement", "$1"), pattern.fullmatch(value)
+        match action := rule.text("action", "replace").lower():
+            case "replace":
+                labels |= {_expand(target, found): _expand(replacement, found)} if found else {}
+            case "keep" | "drop":
+                if bool(found) == (action == "drop"):
+                    return None
+            case "keepequal" | "dropequal":
+                if (value == labels.get(target, "")) == (action == "dropequal"):
+                    return None
+            case "lowercase" | "uppercase":
+                labels[target] = value.lower() if action == "lowercase" else value.upper()
+            case "labelmap":
+                matches = ((pattern.fullmatch(name), text) for name, text in labels.items())
+                labels |= {_expand(replacement, match): text for match, text in matches if match}
+            case "labeldrop" | "labelkeep":
+                keep = action == "labelkeep"
+                labels = {name: text for name, text in labels.items() if bool(pattern.fullmatch(name)) == keep}
+            case _:
+                raise ValueError(f"its job relabels with the action {action}, which the import cannot follow")
+    return {name: value for name, value in labels.items() if value}
+
+
+def _expand(template: str, match: re.Match[str]) -> str:
+    """Fill in ``$1`` and ``${name}``. A ``${NAME}`` that is no group stays, as a variable."""
+    groups = {"0": match[0], **{str(index): text for index, text in enumerate(match.groups(), 1)}, **match.groupdict()}
+
+    def group(reference: re.Match[str]) -> str:
+        name = reference[1] or reference[2]
+        if name is None:
+            return "$"
+        return reference[0] if name not in groups and reference[1] and name.isupper() else groups.get(name) or ""
+
+    return _REFERENCE.sub(group, template)

@@ -1,0 +1,61 @@
+"""Build the parts of an HTTP check that all sources share, and keep logins out of the file (pure)."""
+
+import re
+from collections.abc import Mapping
+from urllib.parse import unquote
+
+from fivenines.importing.model import Secret, Settings
+from fivenines.importing.texts import has_variable
+from fivenines_core.model.masking import SECRET_NAME
+
+METHOD_KEYS = ("get", "head", "options", "post", "put", "patch", "delete")
+CERTIFICATE_NOTE = "a certificate within its min_days opens a ticket, and does not count as an outage"
+_USER_INFO = re.compile(r"(?<=://)([^/@:?#]*)(?::([^/?#]*))?@")
+
+
+def secret_setting(key: str, value: str, name: str) -> Settings:
+    """Return ``key`` itself if its value comes from a variable, or else ``key_file`` with a file to write."""
+    return {key: value} if has_variable(value) else {f"{key}_file": Secret(name, value.replace("$${", "${"))}
+
+
+def http_request(service: str, method: str, url: str, headers: Mapping[str, str], body: str = "") -> Settings:
+    """Return a request in shorthand. Raises ``ValueError`` for a method that fivenines does not send."""
+    if method.lower() not in METHOD_KEYS:
+        raise ValueError(f"fivenines does not send the method {method}")
+    check: Settings = {method.lower(): _USER_INFO.sub("", url, count=1)}
+    for name, value in headers.items():
+        if SECRET_NAME.search(name) and value.strip() and not has_variable(value):
+            secret = Secret(f"{service}-{name}", value.replace("$${", "${"))
+            check.setdefault("header_files", {})[name] = secret
+        else:
+            check.setdefault("headers", {})[name] = value
+    if (login := _USER_INFO.search(url)) and "authorization" not in map(str.lower, headers):
+        check |= basic_login(service, unquote(login[1]), unquote(login[2] or ""))
+    return check | ({"body": body} if body else {})
+
+
+def basic_login(service: str, username: str, password: str) -> Settings:
+    """Return the settings for basic authentication."""
+    if not password:
+        raise ValueError("its login has no password, which fivenines does not send")
+    return {"username": username} | secret_setting("password", password, f"{service}-password")
+
+
+def proxy_settings(service: str, url: str) -> Settings:
+    """Return the settings for a proxy of a Go program, which leaves it to a SOCKS proxy to resolve names."""
+    url = re.sub(r"^socks5://", "socks5h://", url)
+    if (login := _USER_INFO.search(url)) and login[2] and not has_variable(login[2]):
+        password = Secret(f"{service}-proxy-password", unquote(login[2]))
+        return {"proxy": url.replace(login[0], f"{login[1]}@", 1), "proxy_password_file": password}
+    return {"proxy": url}
+
+
+def with_scheme(target: str) -> str:
+    """Return ``target`` as a URL. A leading variable that is all of it, or precedes the path, holds the scheme."""
+    has_scheme = re.match(r"(?i)[a-z][a-z0-9+.-]*://|\$\{[^}]*\}($|[/?])", target)
+    return target if has_scheme else f"http://{target}"
+
+
+def bracketed(host: str) -> str:
+    """Return a host for use in a URL, with brackets around an IPv6 address."""
+    return f"[{host}]" if re.fullmatch(r"[0-9A-Fa-f.]*(:[0-9A-Fa-f.]*){2,}", host) else host

@@ -1,0 +1,94 @@
+"""Names, durations, statuses and variables, as ``fivenines.yaml`` spells them (pure)."""
+
+import hashlib
+import re
+import unicodedata
+from collections.abc import Callable, Collection, Iterator
+from itertools import groupby
+from typing import Any
+
+from fivenines_core.io.quantities import parse_duration
+
+MAX_SERVICE_CHARS = 44
+"""Leaves room for the suffixes of the names of its checks and destinations."""
+ALL_STATUSES = range(100, 600)
+VARIABLE = re.compile(r"(?<!\$)\$\{([A-Za-z_]\w*)(?::-([^}]*))?\}")
+_GO_DURATION = re.compile(r"(?:(?:\d+\.?\d*|\.\d+)(?:ms|s|m|h))+")
+
+
+def service_name(text: str) -> str:
+    """Return a valid service name. A digest stands for letters that have no ASCII form, and for a long name's end."""
+    letters = "".join(
+        char for char in unicodedata.normalize("NFKD", text.casefold()) if not unicodedata.combining(char)
+    )
+    name = re.sub(r"[^a-z0-9.]+", "-", letters.replace(". ", " ")).strip("-.")
+    if name and len(name) <= MAX_SERVICE_CHARS and not any(char.isalnum() and not char.isascii() for char in letters):
+        return name
+    digest = hashlib.sha256(text.encode(errors="replace")).hexdigest()[:4]
+    return f"{name[: MAX_SERVICE_CHARS - 5].rstrip('-.') or 'check'}-{digest}"
+
+
+def duration_text(seconds: float) -> str:
+    """Return a duration in the largest unit that divides it, such as ``5m`` or ``300ms``."""
+    milliseconds = round(seconds * 1000)
+    for unit, size in (("h", 3_600_000), ("m", 60_000)):
+        if milliseconds and milliseconds % size == 0:
+            return f"{milliseconds // size}{unit}"
+    return f"{milliseconds}ms" if 0 < milliseconds < 1000 else f"{milliseconds / 1000:.12g}s"
+
+
+def go_seconds(text: str) -> float | None:
+    """Return the seconds of a duration in Go's syntax, which has no days, or None if it is none."""
+    return parse_duration(re.sub(r"(?<![\d])\.", "0.", text)) if _GO_DURATION.fullmatch(text) else None
+
+
+def plain_number(number: float) -> float:
+    """Return a number that YAML writes without needless digits."""
+    return int(number) if number == int(number) else round(number, 3)
+
+
+def status_setting(codes: Collection[int]) -> Any:
+    """Return the shortest value of ``status`` that accepts exactly ``codes``."""
+    if set(codes) >= set(ALL_STATUSES):
+        return "any"
+    parts: list[int | str] = []
+    for _, run in groupby(enumerate(sorted(set(codes))), lambda pair: pair[1] - pair[0]):
+        first, *rest = (code for _, code in run)
+        if len(rest) < 2:
+            parts += [first, *rest]
+        else:
+            parts.append(f"{first // 100}xx" if first % 100 == 0 and len(rest) == 99 else f"{first}-{rest[-1]}")
+    return parts[0] if len(parts) == 1 else parts
+
+
+def one_or_list(values: list[Any]) -> Any:
+    """Return the only value, or else the list."""
+    return values[0] if len(values) == 1 else values
+
+
+def literal(text: str) -> str:
+    """Escape ``text`` so that nothing in it is a variable."""
+    return text.replace("${", "$${")
+
+
+def has_variable(text: str) -> bool:
+    """Return True if ``text`` refers to a variable."""
+    return VARIABLE.search(text) is not None
+
+
+def scalars(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield each scalar in nested mappings and lists, after the nearest key above it."""
+    if isinstance(value, dict | list):
+        for name, child in value.items() if isinstance(value, dict) else ((key, item) for item in value):
+            yield from scalars(child, name)
+    else:
+        yield key, value
+
+
+def map_values(value: Any, convert: Callable[[Any], Any]) -> Any:
+    """Return a copy of nested mappings and lists with each scalar converted."""
+    if isinstance(value, dict):
+        return {name: map_values(child, convert) for name, child in value.items()}
+    if isinstance(value, list):
+        return [map_values(child, convert) for child in value]
+    return convert(value)

@@ -1,0 +1,143 @@
+"""Import the sites of an Upptime ``.upptimerc.yml`` (pure)."""
+
+import re
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from itertools import islice, pairwise
+
+from fivenines.importing.documents import Section, children, has_key, map_texts, origin
+from fivenines.importing.model import Entry, Findings, Settings
+from fivenines.importing.requests import CERTIFICATE_NOTE, bracketed, http_request, with_scheme
+from fivenines.importing.texts import duration_text, service_name, status_setting
+from fivenines_core.io.yaml_tree import Node
+
+DEFAULT_SCHEDULE = "*/5 * * * *"
+DEFAULT_STATUSES = (*range(200, 209), 226, *range(300, 309))
+CONFIRMATION_SECONDS = 12
+"""Upptime tries again after 2 s and after another 10 s before it opens an issue."""
+CERTIFICATE_DAYS = 7
+TCP_TIMEOUT_SECONDS = 5
+_DOLLAR = re.compile(r"\$\{\{\s*secrets\.(\w+)\s*\}\}|\$\{([A-Z_][A-Z0-9_]*)\}|\$([A-Z_][A-Z0-9_]*)|\$\{")
+_UNRELATED_KEYS = ("icon", "assignees", "tags", "link", "description", "verbose", "maxRetries", "ipv6", "location")
+
+
+def is_upptime(node: Node) -> bool:
+    """Return True for a mapping with Upptime's sites."""
+    return any(has_key(site, "url") for site in children(node, "sites"))
+
+
+def import_upptime(nodes: Sequence[Node], environ: Mapping[str, str], findings: Findings) -> None:
+    """Add the sites of all Upptime configurations among ``nodes``."""
+    for config in filter(is_upptime, nodes):
+        findings.notes.append(
+            f"{config.file}: Upptime notifies through GitHub issues and repository secrets, which are not in this "
+            "file; add destinations under notify"
+        )
+        for node in children(config, "sites"):
+            entry = Entry("upptime", "an entry of sites", origin(node))
+            findings.entries.append(entry)
+            with entry.translating():
+                site = Section(_with_variables(entry, node), environ)
+                _site(entry, site)
+                schedule = Section(config, environ).section("workflowSchedule").text("uptime", DEFAULT_SCHEDULE)
+                entry.settings["every"] = duration_text(_interval(entry, schedule))
+                entry.changes += site.leftovers()
+
+
+def _with_variables(entry: Entry, site: Node) -> Node:
+    """Respell ``$NAME``, which Upptime fills from the repository's secrets."""
+
+    def respell(match: re.Match[str]) -> str:
+        name = match[1] or match[2] or match[3]
+        if name and not match[3]:
+            entry.changes.append(f"Upptime does not fill in {match[0]}; it is imported as meant")
+        elif name in ("DYNAMIC_RANDOM_NUMBER", "DYNAMIC_ALPHANUMERIC_STRING"):
+            entry.changes.append(f"${name} is always 1, not a random value")
+            return "1"
+        return f"${{{name}}}" if name else "$${"
+
+    return map_texts(site, lambda text: _DOLLAR.sub(respell, text))
+
+
+def _interval(entry: Entry, schedule: str) -> float:
+    """Return the shortest time between two runs of a cron schedule."""
+    from cronsim import CronSim, CronSimError  # noqa: PLC0415 -- other commands do not need it
+
+    try:
+        runs = list(islice(CronSim(schedule, datetime.fromisoformat("2024-01-01T00:00Z")), 400))
+    except CronSimError:
+        runs = []
+    gaps = {(later - earlier).total_seconds() for earlier, later in pairwise(runs)}
+    if not gaps:
+        entry.changes.append(f"workflowSchedule.uptime, {schedule}, is no schedule; it is checked every 5m")
+    elif len(gaps) > 1:
+        entry.notes.append(f"the schedule {schedule} became its shortest interval")
+    return min(gaps, default=300)
+
+
+def _site(entry: Entry, site: Section) -> None:
+    url = site.text("url").strip()
+    entry.name = site.text("name").strip() or entry.name
+    entry.service = service_name(site.text("slug") or entry.name)
+    if not url:
+        raise ValueError("it has no url")
+    if entry.name != entry.service:
+        entry.settings["title"] = entry.name
+    site.ignore(*_UNRELATED_KEYS)
+    hosted = site.text("type") == "globalping"
+    if hosted:
+        entry.notes.append("it is probed from your canaries, not from Globalping's locations")
+    kind, timeout = site.text("check", "http"), site.number("requestTimeout") or 60
+    host = bracketed(re.sub(r"^\w+://|[/?#].*", "", re.sub(r"^\w+://", "", url)))
+    if kind == "ssl":
+        entry.checks = [{"url": f"tls://{host}:{site.text('port', '443')}", "min_days": CERTIFICATE_DAYS}]
+        entry.notes.append(CERTIFICATE_NOTE)
+    elif kind == "tcp-ping":
+        target = f"icmp://{host}" if hosted else f"tcp://{host}:{site.text('port', '80')}"
+        family = {} if host.startswith("[") else {"ip": 6 if site.flag("ipv6") else 4}
+        entry.checks, timeout = [{"url": target, **family}], TCP_TIMEOUT_SECONDS
+    elif kind == "ws":
+        raise ValueError("fivenines has no WebSocket check; a command under run can do it")
+    else:
+        if kind != "http":
+            entry.changes.append(f"Upptime has no check: {kind}, and sends an HTTP request; so does the import")
+        entry.checks = [_http(entry, site, url, hosted=hosted)]
+    if kind in ("ssl", "tcp-ping"):
+        site.ignore("method", "expectedStatusCodes")
+    if 0 < (limit := site.number("maxResponseTime") / 1000) < timeout:
+        entry.settings["slow"] = duration_text(limit)
+    entry.settings |= {"within": duration_text(timeout), "page_after": duration_text(CONFIRMATION_SECONDS)}
+
+
+def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
+    headers = {
+        name.strip(): value.strip() for name, _, value in (line.partition(":") for line in site.texts("headers"))
+    }
+    body = site.text("body")
+    if body and "content-type" not in map(str.lower, headers):
+        headers["Content-Type"] = "application/x-www-form-urlencoded"  # as curl does
+    if hosted and with_scheme(url) != url:
+        url = f"https://{url}"
+    if not hosted:
+        site.ignore("port")  # Upptime takes it from the URL
+    check = http_request(entry.service, site.text("method") or "GET", with_scheme(url), headers, body)
+    statuses = site.texts("expectedStatusCodes")
+    if not all(status.isdecimal() for status in statuses):
+        raise ValueError("expectedStatusCodes must be numbers")
+    check["status"] = status_setting([int(status) for status in statuses] or DEFAULT_STATUSES)
+    check["follow"] = False if hosted else site.number("maxRedirects", 3) or False
+    if "connectTimeout" in site:
+        site.ignore("connectTimeout")
+        entry.notes.append("connectTimeout has no limit of its own; within covers the whole request")
+    peer, host = site.flag("__dangerous__disable_verify_peer"), site.flag("__dangerous__disable_verify_host")
+    if (insecure := site.flag("__dangerous__insecure") or (peer and host)) or peer or host:
+        check["verify"] = False
+        if not insecure:
+            entry.changes.append("neither the certificate's issuer nor its name is verified; Upptime verified one")
+    for key, setting in (
+        ("__dangerous__body_down", "lacks"),
+        ("__dangerous__body_down_if_text_missing", "expect_body"),
+    ):
+        if text := site.text(key):
+            check[setting] = text
+    return check
