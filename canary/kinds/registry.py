@@ -50,7 +50,11 @@ class CanarySection(CanaryConfig):
 
 def expand_shorthand(written: dict[str, Any]) -> dict[str, Any]:
     """Return the full settings of a check in shorthand. Raises ``ValueError`` if it is of no kind."""
-    name = next((name for name, kind in KINDS.items() if not written.keys().isdisjoint(kind.keys)), None)
+    selected = (name for name, kind in KINDS.items() if not written.keys().isdisjoint(kind.keys))
+    # One kind's key may be another's setting: options is an HTTP method, and the arguments of a Python check.
+    name = max(
+        selected, key=lambda name: len(written.keys() & {*KINDS[name].keys, *KINDS[name].model_fields}), default=None
+    )
     if name is None and "url" not in written:
         raise ValueError("a check names one URL: https://HOST/PATH, {post: URL, json: …} or {url: URL, every: 10s}")
     if name is None:

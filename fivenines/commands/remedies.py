@@ -14,7 +14,7 @@ _SHORT_AND_FULL = re.compile(r"(\w+) \((\w+)\)")
 
 
 class Written(NamedTuple):
-    """How a check is written: with which ``keys``, and whether under ``services`` or in ``canary.checks``."""
+    """The form of a check in the file: its ``keys``, and its place under ``services`` or in ``canary.checks``."""
 
     keys: Container[str] = ()
     is_shorthand: bool = True

@@ -3,6 +3,7 @@
 import typer
 
 from cfa.config.destinations import Destination, destinations_by_name
+from fivenines.commands.check_jobs import welcome_lines
 from fivenines.commands.demo import run_demo
 from fivenines.commands.foreground import make_reloader, run_in_foreground
 from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
@@ -37,6 +38,8 @@ def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Qui
 def _print_welcome(config: Config) -> None:
     typer.echo(f"\n  Watching  {' · '.join(config.services)}")
     typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
+    for line in welcome_lines(config):
+        typer.echo(line)
     typer.echo(
         f"  Pages to  {' · '.join(_describe_destination(destination, config) for destination in destinations_by_name(config.cfa.destinations).values())}"
     )

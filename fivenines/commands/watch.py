@@ -90,15 +90,26 @@ def watch(
         _print_target(target, version_header)
     if not anyway and not all(target.result.passed for target in targets):
         fail("Nothing is written. Fix the URL, or add --anyway to monitor it as it is.", FINDING)
-    checks, services = _new_checks(targets, loaded, version_header)
-    settings = _service_settings(services, checks, options, loaded)
-    _refuse_included_services([*checks, *filter(settings.get, settings)], loaded, config)
-    has_password = any(holds_password(target.url) for target in targets)
-    _update_config_file(config, checks, notify_entries, settings, is_private=has_password)
-    if has_password:
-        typer.echo(f"{config} holds a password. To keep it out, write ${{NAME}} in its place and set that variable.")
+    _write_targets(config, loaded, targets, notify_entries, options, version_header)
     if start:
         up(config)
+
+
+def _write_targets(
+    path: Path,
+    config: Config,
+    targets: list[Target],
+    notify: list[dict[str, Any]],
+    options: dict[str, str],
+    version_header: str | None,
+) -> None:
+    checks, services = _new_checks(targets, config, version_header)
+    settings = _service_settings(services, checks, options, config)
+    _refuse_included_services([*checks, *filter(settings.get, settings)], config, path)
+    has_password = any(holds_password(target.url) for target in targets)
+    _update_config_file(path, checks, notify, settings, is_private=has_password)
+    if has_password:
+        typer.echo(f"{path} holds a password. To keep it out, write ${{NAME}} in its place and set that variable.")
 
 
 def _parse_service_options(page_after: str | None, objective: str | None) -> dict[str, str]:

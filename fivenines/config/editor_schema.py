@@ -1,5 +1,6 @@
 """Complete the JSON Schema for editors with the keys that a check in shorthand may have."""
 
+from collections import defaultdict
 from typing import Any
 
 from canary.kinds.registry import KINDS
@@ -13,15 +14,16 @@ _VARIABLE = {"type": "string", "pattern": r"\$\{"}
 def with_shorthand(schema: Schema) -> Schema:
     """Return the schema with every kind's settings allowed in a short check, and those allowed in a service."""
     definitions = schema["$defs"]
-    choices: dict[str, list[Schema]] = {}
+    choices: dict[str, dict[str, Schema]] = defaultdict(dict)
     for name, kind in KINDS.items():
-        properties = definitions[kind.__name__]["properties"]
-        selector = {"description": f"Makes this a check of the kind {name}. {kind.__doc__}"}
-        for key, setting in (dict.fromkeys(kind.keys, selector) | properties).items():
-            if setting not in choices.setdefault(key, []):
-                choices[key].append(setting)
-    check = {key: options[0] if len(options) == 1 else {"anyOf": options} for key, options in choices.items()}
-    check |= definitions[ShortCheck.__name__]["properties"]
+        settings = definitions[kind.__name__]["properties"]
+        for key in kind.keys - settings.keys():
+            choices[key][name] = {"description": f"The target of a check of the kind {name}."}
+        for key, setting in settings.items():  # kinds that share a setting get one reference to it
+            choices[key].setdefault(str(setting), {"$ref": f"#/$defs/{kind.__name__}/properties/{key}"})
+    check = {key: {"anyOf": list(choices[key].values())} for key in sorted(choices)}
+    own = definitions[ShortCheck.__name__]["properties"]
+    check |= {key: {"$ref": f"#/$defs/{ShortCheck.__name__}/properties/{key}"} for key in own}
     completed = {
         name: definitions[name] | {"properties": check | definitions[name]["properties"], "additionalProperties": False}
         for name in (ShortCheck.__name__, Service.__name__)

@@ -1,4 +1,4 @@
-"""How a configuration is to be read, and what was learned while reading it (pure)."""
+"""The purpose for which a configuration is loaded, and the files and variables that it came from (pure)."""
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
@@ -10,7 +10,7 @@ from fivenines_core.model.masking import Secret
 
 @dataclass(frozen=True)
 class Purpose:
-    """What a configuration is loaded for, which decides what happens to variables that are not set.
+    """The use of a loaded configuration, which decides whether an unset variable is an error.
 
     Only the variables that the sections in ``needs`` use must be set; None means all. ``saved_variables`` returns, for
     a state directory, values for those that the environment lacks.

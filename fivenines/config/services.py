@@ -42,6 +42,7 @@ def _validate_service_name(name: str) -> str:
 
 
 def _expand_service(value: Any) -> Any:
+    """Move a URL, a list, or the keys of a single check into ``checks``."""
     if not value:
         raise ValueError("a service is a URL, or has checks: {objective: 99.9 %, checks: [URL, …]}, or {dynamodb: URL}")
     if not isinstance(value, dict):
@@ -51,6 +52,8 @@ def _expand_service(value: Any) -> Any:
     check = {key: value[key] for key in value if key not in Service.model_fields or key == "url"}
     if check.keys() == {"url"}:
         return value
+    if "table" in value and "dynamodb" not in value:  # a database check has one too
+        check["table"] = value["table"]
     return {key: value[key] for key in value if key not in check} | {"checks": [check]}
 
 

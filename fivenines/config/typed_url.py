@@ -46,7 +46,7 @@ def candidate_urls(typed: str) -> tuple[str, ...]:
 
 def service_name_from_url(url: str) -> str:
     """Return the default service name for a URL: its host without ``www.``."""
-    host = (urlsplit(os.path.expandvars(url)).hostname or "").removeprefix("www.")
+    host = (urlsplit(os.path.expandvars(re.sub(r"//[^/]*@", "//", url, count=1))).hostname or "").removeprefix("www.")
     return re.sub(r"[^a-z0-9._-]+", "-", host).strip("-._")[:64] or "localhost"
 
 

@@ -7,6 +7,7 @@ engine's machine lacks the passwords of the checks.
 from collections.abc import Collection, Iterator
 
 from canary.kinds.registry import KINDS
+from fivenines.config.variables import FREE_KEYS
 from fivenines_core.io.yaml_tree import KeyPath
 
 COMMANDS = "commands"
@@ -27,9 +28,10 @@ def is_needed(path: KeyPath, sections: Collection[str]) -> bool:
 
 def _readers(path: KeyPath) -> set[str] | None:
     """Return the sections that use the setting, or None if all do."""
-    section, *keys = path
-    schedule = {"cfa", COMMANDS} if not _SCHEDULE_KEYS.isdisjoint(keys) else set()
-    match (section, *keys[section == "services" :]):
+    section, keys = path[0], path[2:] if path[0] == "services" else path[1:]
+    is_schedule = FREE_KEYS.isdisjoint(keys) and not _SCHEDULE_KEYS.isdisjoint(keys)
+    schedule = {"cfa", COMMANDS} if is_schedule else set()
+    match (section, *keys):
         case ("notify", *_) | ("services", "notify", *_) | ("cfa", "destinations" | "heartbeat", *_):
             return {"cfa"}
         case ("services", "heartbeat", "token" | "token_file"):

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from urllib.parse import unquote
 
-from fivenines.config.variables import Use
+from fivenines.config.variables import FREE_KEYS, Use
 from fivenines_core.model.masking import SECRET_NAME, Secret
 
 _POSSIBLE_SECRET = re.compile(r"(?is).{8,}|(?=.*[a-z])(?=.*\d).{3,}")
@@ -15,8 +15,6 @@ _PUBLIC_KEY = re.compile(
     r"|server|table|profile|replicas|addresses|include|(\w+_)?(files?|dir|hosts?|ports?|zones?|region|seconds|ms|days)"
 )
 """Settings that people need to see, or that hold no secret by their nature."""
-_FREE_KEYS = {"headers", "json", "form", "options", "env", "params", "expect", "expect_json", "expect_headers"}
-"""Settings whose keys are the user's own."""
 _SECRET_URL_KEYS = {"slack", "apprise"}
 """Destinations whose URL is secret in all its parts."""
 _URL = re.compile(r"\w+://(?:(?P<login>[^/?#]*)@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)\??(?P<query>.*)", re.DOTALL)
@@ -25,7 +23,7 @@ _URL = re.compile(r"\w+://(?:(?P<login>[^/?#]*)@)?(?P<host>[^/?#]*)(?P<path>[^?#
 def secrets_of(use: Use, text: str) -> Iterator[Secret]:
     """Yield the secrets among the value of ``use``, which is part of the setting ``text``."""
     keys = [key for key in use.path[2 if use.path[0] == "services" else 0 :] if isinstance(key, str)]
-    is_free = not _FREE_KEYS.isdisjoint(keys)
+    is_free = not FREE_KEYS.isdisjoint(keys)
     settings = keys[-2:] if keys[-2:-1] in (["zones"], ["header_files"]) else keys[-1:]
     if not use.value or (not is_free and any(map(_PUBLIC_KEY.fullmatch, settings))):
         return

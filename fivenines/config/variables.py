@@ -14,6 +14,8 @@ from fivenines_core.io.yaml_tree import KeyPath, Node
 REFERENCE = re.compile(r"\$\$\{|\$\{(?P<name>[A-Za-z_]\w*)(?::-(?P<default>[^{}]*))?\}|\$\{", re.ASCII)
 _LITERAL_KEYS = {"body", "json", "send", "expect", "expect_body", "expect_body_pattern", "expect_headers", "expect_json", "expect_answers"}  # fmt: skip
 """Keys whose text may contain ``${…}`` for the target's sake, so that an unset variable stays as written."""
+FREE_KEYS = {"headers", "json", "form", "options", "env", "params", "expect", "expect_json", "expect_headers"}
+"""Settings whose own keys the user chooses, so that those keys say nothing about their values."""
 _BEFORE_PASSWORD = re.compile(r"\w+://[^/?#@]*")
 _AFTER_PASSWORD = re.compile(r"[^/?#]*@")
 
@@ -87,10 +89,10 @@ def _fill_text(
 
 
 def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[str]:
-    warnings = []
+    warnings, is_command = [], "run" in path[2:]  # a shell has its own uses for $
     for match in REFERENCE.finditer(written):
         name = match["name"]
-        if match[0] == "${" and not is_literal(path):
+        if match[0] == "${" and not (is_command or is_literal(path)):
             warnings.append("this ${ stays as written; write ${NAME} or ${NAME:-default} for a variable, or else $${")
         elif name is None or match["default"] is not None:
             continue
@@ -98,7 +100,9 @@ def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[s
             warnings.append(f"{name} is not set, so {match[0]} stays as written; set it, or write ${match[0]}")
         elif environ.get(name) == "":
             warnings.append(f"{name} is set but empty; if that is meant, write ${{{name}:-}}")
-    bare = (name for name in re.findall(r"(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written) if name in environ)
+    bare = (
+        name for name in re.findall(r"(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written) if name in environ and not is_command
+    )
     return warnings + [f"${name} stays as written; for the variable, write ${{{name}}}" for name in bare]
 
 

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel
 
 from canary.kinds.kind import Kind
+from cfa.api.ping_tokens import token_problems
 from cfa.delivery.destinations.by_apprise import MissingPackage, import_apprise
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations
@@ -20,7 +21,7 @@ from fivenines.config.variable_needs import is_stand_in
 from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
 from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.io.validation_errors import locate
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_tree import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
 
@@ -39,15 +40,24 @@ def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
     yield from (problem for _, problem in problems)
     if "canary" in files_of:
         yield from check_problems(config, skip={".".join(key.split(".")[:3]) for key, _ in problems})
+    if "cfa" in files_of:
+        for name, problem in token_problems(config.cfa.jobs).items():
+            if all(key != f"cfa.jobs.{name}.token_file" for key, _ in problems):
+                is_shorthand = name in config.services
+                yield _at(config, ("services", name, "heartbeat") if is_shorthand else ("cfa", "jobs", name), problem)
 
 
 def check_problems(config: Config, skip: Collection[str] = ()) -> Iterator[str]:
     """Yield a line for each check that this machine cannot run, unless ``skip`` has it as ``canary.checks.0``."""
-    tree = config.origin.tree
-    for index, (check, location) in enumerate(zip(config.canary.checks, check_locations(tree), strict=False)):
+    locations = check_locations(config.origin.tree)
+    for index, (check, location) in enumerate(zip(config.canary.checks, locations, strict=False)):
         if f"canary.checks.{index}" not in skip and (problem := setup_problem(check)):
-            path, node, line = locate(location, tree)
-            yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"
+            yield _at(config, location, problem)
+
+
+def _at(config: Config, location: KeyPath, problem: str) -> str:
+    path, node, line = locate(location, config.origin.tree)
+    return f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"
 
 
 def setup_problem(check: Kind) -> str:

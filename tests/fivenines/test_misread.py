@@ -3,6 +3,7 @@
 import pytest
 
 from fivenines.config import ConfigError, json_schema, parse
+from fivenines.embedded.config_files import find_problems
 
 
 def shop(*lines, before=""):
@@ -78,3 +79,21 @@ def test_editors_know_the_keys_of_every_kind():
     definitions = json_schema()["$defs"]
     for name in ("ShortCheck", "Service"):
         assert {"head", "status", "steps", "require", "send", "min_days"} <= definitions[name]["properties"].keys()
+
+
+def test_a_setting_that_selects_another_kind_belongs_to_its_own():
+    (check,) = shop("python: checks.py:depth", "options: {queue: orders}").canary.checks
+    assert (check.kind, check.options) == ("python", {"queue": "orders"})
+
+
+def test_a_table_beside_a_database_url_is_the_checks():
+    assert shop("url: postgres://me@db/shop", "write: true", "table: probes").canary.checks[0].table == "probes"
+
+
+def test_an_unusable_ping_token_is_named_once(tmp_path):
+    config = shop(f"heartbeat: {{every: 1h, token_file: {tmp_path / 'token'}}}")
+    (missing,) = find_problems(config, ["cfa"])
+    (tmp_path / "token").write_text("abc")
+    (too_short,) = find_problems(config, ["cfa"])
+    assert missing.startswith("f.yaml:3: services.shop.heartbeat.token_file: ")
+    assert too_short.startswith("f.yaml:3: services.shop.heartbeat: ")

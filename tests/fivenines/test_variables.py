@@ -137,7 +137,7 @@ def test_a_password_in_a_url_is_escaped_and_masked(env):
 SPLIT = """
 services:
   shop:
-    - {get: "${BASE}/orders", headers: {X-Key: "${SHOP_KEY}"}, every: 5s}
+    - {get: "${BASE}/orders", headers: {name: "${SHOP_KEY}"}, every: 5s}
     - tcp://${DB_HOST}:${DB_PORT}
 notify:
   - webhook: ${HOOK_URL}
@@ -173,7 +173,7 @@ def test_commands_use_the_values_that_up_saved(env, monkeypatch, tmp_path):
     for name in values:
         monkeypatch.delenv(name)
     effective = read_resolved(load(file, FOR_COMMANDS))
-    assert (effective.cfa.port, effective.canary.checks[0].headers) == (9001, {"X-Key": "a${b}"})
+    assert (effective.cfa.port, effective.canary.checks[0].headers) == (9001, {"name": "a${b}"})
     assert effective.cfa.operator_token_file == state / "secrets" / "operator_token"
     assert {stat.S_IMODE((state / name).stat().st_mode) for name in (RESOLVED, VARIABLES)} == {0o600}
     assert json.loads((state / VARIABLES).read_text())["values"] == values

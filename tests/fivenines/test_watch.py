@@ -233,3 +233,11 @@ def test_only_the_main_file_is_edited(here):
         assert watch(shop.url(), "--name", "shop").exit_code == 0
     assert list(load(here).services) == ["shop", "blog"]
     assert here.with_name("more.yaml").read_text() == more
+
+
+def test_a_password_in_a_url_is_not_printed(here):
+    done = watch(f"postgres://me:sesame@127.0.0.1:{free_port()}/shop", "--anyway")
+    assert done.exit_code == 0, done.output
+    assert "sesame" not in done.output
+    assert "sesame" in here.read_text()
+    assert here.stat().st_mode & 0o777 == 0o600

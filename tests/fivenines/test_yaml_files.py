@@ -142,7 +142,7 @@ def test_a_refusal_names_line_and_cause(words: str) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        "services: {a: 'postgres://me:hunter2@db/x'}",
+        "services: {a: 'mysql://me:hunter2@db/x'}",
         "services: {a: 'https://me:hunter2/x@db/x'}",
         "services: {a: 'ftp://me:hunter2 x@db/x'}",
         "services: {a: 'me:hunter2@db'}",
