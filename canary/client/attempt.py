@@ -94,12 +94,13 @@ class HttpClient:
 
     def prepare(self, request: AttemptRequest, on_done: Callable[[], None]) -> PooledAttempt | None:
         """Prepare a fast attempt on a pooled connection. Return None if the caller must use :meth:`attempt` instead."""
-        addresses = self._pool.addresses(request.endpoint.name) if request.connection is Connection.POOLED else None
+        name = request.endpoint.name
+        addresses = self._pool.addresses(name) if request.connection is Connection.POOLED else None
         if addresses is None or request.address is not None:
             return None
         ip, port = addresses[request.turn % len(addresses)]
         message = request.build(_host_header(request.endpoint, port))
-        return PooledAttempt(self._resources, (request.endpoint.name, ip, port), message, request.deadline, on_done)
+        return PooledAttempt(self._resources, (name, ip, port), message, request.deadline, on_done)
 
     async def refresh(
         self, endpoint: EndpointConfig, seconds: float, settings: ConnectionSettings | None = None
@@ -115,14 +116,15 @@ class HttpClient:
 
     async def _run_steps(self, request: AttemptRequest, trace: Trace) -> None:
         endpoint, pooled = request.endpoint, request.connection is Connection.POOLED
-        addresses = self._pool.addresses(endpoint.name) if pooled else None
+        name = endpoint.name
+        addresses = self._pool.addresses(name) if pooled else None
         if addresses is None:
             addresses = await self._dialer.resolve(endpoint, request.settings, trace)
             if pooled:
-                self._pool.set_addresses(endpoint.name, addresses)
+                self._pool.set_addresses(name, addresses)
         host, port = choose_address(addresses, request.turn, request.address)
         trace.address = format_address(host, port)
-        pool_key, proxy = (endpoint.name, host, port), proxy_of(request.settings)
+        pool_key, proxy = (name, host, port), proxy_of(request.settings)
         forwarder = proxy if proxy and proxy.forwards(endpoint, host, port) else None
         host_header = _host_header(endpoint, port)
         message = request.build(host_header)
@@ -142,7 +144,7 @@ class HttpClient:
     async def _reuse(self, connection: HttpConnection, message: bytes, request: AttemptRequest, trace: Trace) -> bool:
         """Exchange the request on a pooled connection. Return False if a check needs a new connection instead."""
         settings = request.settings
-        is_old = monotonic() - connection.opened_at > RECHECK_CERTIFICATE_SECONDS
+        is_old = connection.chain and monotonic() - connection.opened_at > RECHECK_CERTIFICATE_SECONDS
         if settings and is_old and expiry_warning(connection.chain, settings.min_days, time()):
             connection.abort()
             return False
@@ -234,6 +236,6 @@ def _host_header(endpoint: EndpointConfig, port: int) -> str:
 
     It names the endpoint's own port, even if the address has another one; ``port`` is for one found by SRV.
     """
-    port = endpoint.port or port
-    host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
+    name, port = endpoint.host, endpoint.port or port
+    host = f"[{name}]" if ":" in name else name
     return host if port == (443 if endpoint.tls else 80) else f"{host}:{port}"

@@ -16,10 +16,10 @@ DEFAULT_MIN_DAYS = 14.0
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
-    """A certificate's expiry in UTC epoch seconds, the length of its validity, and the warning to give about it."""
+    """A certificate's expiry in UTC epoch seconds, the days it must have left by default, and the warning to give about it."""
 
     expires_at: float
-    validity_days: float
+    default_min_days: float
     warning: Verdict
 
 
@@ -47,7 +47,8 @@ def _parse(info: dict[str, Any], *, is_issuer: bool) -> Certificate:
     if is_issuer:
         name = dict(pair for part in info["subject"] for pair in part).get("commonName", "")
         detail += f" with its issuer {''.join(filter(str.isprintable, name))}".rstrip()
-    return Certificate(end, (end - start) / DAY_SECONDS, failed("certificate_expires_soon", Phase.TLS, detail))
+    warning = failed("certificate_expires_soon", Phase.TLS, detail)
+    return Certificate(end, default_min_days((end - start) / DAY_SECONDS), warning)
 
 
 def default_min_days(validity_days: float) -> float:
@@ -64,7 +65,7 @@ def expiry_warning(chain: Chain, min_days: float | None, at: float) -> Verdict |
     if min_days == 0:
         return None
     for certificate in chain:
-        if certificate.expires_at - at < (min_days or default_min_days(certificate.validity_days)) * DAY_SECONDS:
+        if certificate.expires_at - at < (min_days or certificate.default_min_days) * DAY_SECONDS:
             return certificate.warning
     return None
 

@@ -6,6 +6,7 @@ import socket
 import ssl
 from collections.abc import AsyncIterator, Callable, Hashable
 from dataclasses import dataclass, field
+from functools import lru_cache
 from time import monotonic, time
 from typing import Any, Protocol, TypeVar
 
@@ -59,6 +60,11 @@ class HostTools:
             resource.close()
 
 
+@lru_cache(maxsize=4096)
+def _endpoint(name: str, target: tuple[str, int], addresses: tuple[str, ...]) -> EndpointConfig:
+    return EndpointConfig(name=name, host=target[0], port=target[1], addresses=addresses)
+
+
 @dataclass(slots=True)
 class Probe:
     """One attempt, which must end by the monotonic ``deadline``.
@@ -77,8 +83,7 @@ class Probe:
 
         If the check's proxy resolves names, the result has the name instead of an IP address.
         """
-        host, port = check.host_and_port
-        endpoint = EndpointConfig(name=check.name, host=host, port=port, addresses=check.addresses)
+        endpoint = _endpoint(check.name, check.host_and_port, check.addresses)
         addresses = await self.tools.dialer.resolve(endpoint, check, self.trace)
         host, port = choose_address(addresses, self.turn, self.address)
         self.trace.address = format_address(host, port)

@@ -13,7 +13,10 @@ MAX_BODY_BYTES = 1024 * 1024
 MAX_HEADER_BYTES = 300 * 1024
 """curl's limit. Informational responses and trailers count towards it."""
 MAX_CHUNK_LINE_BYTES = 16 * 1024
+MAX_KNOWN_NAMES = 2000
 
+_KNOWN_NAMES: dict[str, str] = {}
+"""The lower case of header names seen before. A response with only these, once each, is parsed faster."""
 _HEAD_END = re.compile(rb"\n\r?\n")
 _STATUS_LINE = re.compile(r"HTTP/(\d(?:\.\d)?)[ \t]+([1-9]\d\d)(?!\d)", re.IGNORECASE)
 _FOLD = re.compile(r"\r?\n[ \t]+")
@@ -114,8 +117,10 @@ class ResponseParser:
 
     def _begin_body(self, response: Response, is_http_1_0: bool) -> None:
         self._head, headers = response, response.headers
-        connection = headers.get("connection", "").lower()
-        self.keep_alive = ("keep-alive" in connection or not is_http_1_0) and "close" not in connection
+        self.keep_alive = not is_http_1_0
+        if "connection" in headers:
+            options = headers["connection"].lower()
+            self.keep_alive = (self.keep_alive or "keep-alive" in options) and "close" not in options
         if self._is_head_request or response.status in (101, 204, 304):
             self._length = 0
             self.keep_alive &= response.status != 101
@@ -129,25 +134,32 @@ def _parse_head(text: str) -> tuple[Response, bool]:
     """Return the response without its body, and whether it is HTTP/1.0."""
     if "\0" in text:
         raise MalformedHttp("a header has a null byte")
-    if "\n " in text or "\n\t" in text:
-        text = _FOLD.sub(" ", text)
-    status_line, *lines = text.split("\n")
-    status, is_http_1_0 = _parse_status_line(status_line[:32])
+    lines = text.split("\n")
+    status, is_http_1_0 = _parse_status_line(lines.pop(0)[:32])
     headers: dict[str, str] = {}
-    repeated: dict[str, list[str]] = {}
     for line in lines:
+        name, _, value = line.partition(":")
+        if name in _KNOWN_NAMES:
+            headers[_KNOWN_NAMES[name]] = value.strip(" \t\r")
+    if len(headers) == len(lines):
+        return Response(status, headers), is_http_1_0
+    return Response(status, *_parse_any_headers(text)), is_http_1_0
+
+
+def _parse_any_headers(head: str) -> tuple[dict[str, str], dict[str, list[str]]]:
+    """Parse headers that may be new, folded or repeated. Return all of them, and the lines of the repeated ones."""
+    values: dict[str, list[str]] = {}
+    for line in _FOLD.sub(" ", head).split("\n")[1:]:
         name, colon, value = line.partition(":")
         if not colon:
             raise MalformedHttp("a header has no colon")
-        name = name.lower()
-        if name in headers:
-            repeated.setdefault(name, [headers[name]]).append(value.strip(" \t\r"))
-        else:
-            headers[name] = value.strip(" \t\r")
-    if not repeated:
-        return Response(status, headers), is_http_1_0
-    headers |= {name: ", ".join(dict.fromkeys(values)) for name, values in repeated.items()}
-    return Response(status, headers, repeated), is_http_1_0
+        if len(_KNOWN_NAMES) >= MAX_KNOWN_NAMES:
+            _KNOWN_NAMES.clear()
+        if len(name) < 100:
+            _KNOWN_NAMES[name] = name.lower()
+        values.setdefault(name.lower(), []).append(value.strip(" \t\r"))
+    headers = {name: ", ".join(dict.fromkeys(lines)) for name, lines in values.items()}
+    return headers, {name: lines for name, lines in values.items() if len(lines) > 1}
 
 
 @lru_cache(maxsize=256)
@@ -160,6 +172,8 @@ def _parse_status_line(line: str) -> tuple[int, bool]:
 
 def _parse_length(text: str) -> int:
     """Return the value of Content-Length. Of several, the last one counts."""
+    if len(text) < 20 and text.isdecimal():
+        return int(text)
     match = _LENGTH.match(text.rpartition(",")[2].lstrip())
     if match is None:
         raise MalformedHttp("invalid Content-Length")

@@ -51,6 +51,7 @@ def is_address(host: str) -> bool:
     return True
 
 
+@lru_cache(maxsize=4096)
 def format_address(ip: str, port: int) -> str:
     """Return ``IP:port``, with an IPv6 address in brackets."""
     return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
