@@ -29,7 +29,7 @@ _NOT_IMPORTED = {
 
 @dataclass(frozen=True, slots=True)
 class _Setup:
-    """What the entries of a configuration share. ``tokens`` are those of the heartbeats so far."""
+    """State shared by the entries of a configuration. ``tokens`` are those of the heartbeats so far."""
 
     alerting: Alerting
     files: Files
