@@ -30,7 +30,7 @@ class UrlTarget:
 
     @property
     def origin(self) -> tuple[str, int, bool]:
-        """What two URLs must share to be trusted alike (RFC 6454)."""
+        """The host, port and scheme, which bound where credentials may go (RFC 6454)."""
         return self.host, self.port, self.tls
 
 
