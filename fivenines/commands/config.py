@@ -22,7 +22,7 @@ app = typer.Typer(
     no_args_is_help=True,
 )
 
-REMOTE_FILES_HINT = "\nIf these files are on other machines, add --files-of none, or --files-of SECTION."
+REMOTE_FILES_HINT = "\nIf these files or variables are on other machines, add --files-of none, or --files-of SECTION."
 
 AskOption = Annotated[
     bool,
@@ -63,7 +63,8 @@ def check(
     origin = (loaded or Config()).origin
     print_warnings(warnings := [*origin.warnings, *origin.unset])
     if problems:
-        typer.echo(problems + (REMOTE_FILES_HINT if loaded and "cannot be read" in problems else ""), err=True)
+        may_be_elsewhere = "cannot be read" in problems if loaded else " is not set; " in problems and not asks
+        typer.echo(problems + (REMOTE_FILES_HINT if may_be_elsewhere else ""), err=True)
     with spinner("testing checks, servers and destinations"):
         results = asyncio.run(_run_preflight(loaded)) if asks and loaded else PreflightResults()
     if as_json:

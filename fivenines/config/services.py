@@ -261,6 +261,8 @@ def inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) ->
             inherited[key] = getattr(source, key)
             if key == "proxy":
                 inherited["proxy_password_file"] = source.proxy_password_file
+    if getattr(check, "expects_redirect", False):  # it could never pass if it followed
+        inherited.pop("follow", None)
     return inherited
 
 

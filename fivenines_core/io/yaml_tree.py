@@ -142,7 +142,7 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
         return FileError(file, line, "not YAML: a Markdown fence; remove the lines with ```")
     if re.match(r"[ -]*\t", written):
         return FileError(file, line, "not YAML: a tab indents this line; use spaces")
-    remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ or %"
+    remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ % , [ or {"
     if "escape" in str(error.problem) or "hex" in str(error.problem):
         remedy = "put a value with backslashes in single quotes"
     elif "${" in written:

@@ -75,6 +75,12 @@ def test_the_nearest_connection_setting_wins():
     ]
 
 
+def test_a_check_that_expects_a_redirect_does_not_inherit_follow():
+    assert (
+        not shop("url: http://a.example/", "status: 301", before="defaults: {follow: true}\n").canary.checks[0].follow
+    )
+
+
 def test_editors_know_the_keys_of_every_kind():
     definitions = json_schema()["$defs"]
     for name in ("ShortCheck", "Service"):
