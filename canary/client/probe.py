@@ -37,7 +37,7 @@ T = TypeVar("T", bound=Closeable)
 
 
 class HostTools:
-    """What the checks of one canary host share. ``host`` is its name and ``zone`` its location."""
+    """The clients and resources that the checks of one canary host share. ``host`` is its name and ``zone`` its location."""
 
     def __init__(self, host: str, zone: str, network: Network, resolver: Resolver) -> None:
         self.host, self.zone, self.network, self.resolver = host, zone, network, resolver
@@ -83,7 +83,7 @@ class Probe:
 
         If the check's proxy resolves names, the result has the name instead of an IP address.
         """
-        endpoint = _endpoint(check.name, check.host_and_port, check.addresses)
+        endpoint = _endpoint(check.name, check.host_and_port, tuple(check.addresses))
         addresses = await self.tools.dialer.resolve(endpoint, check, self.trace)
         host, port = choose_address(addresses, self.turn, self.address)
         self.trace.address = format_address(host, port)

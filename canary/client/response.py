@@ -13,10 +13,7 @@ MAX_BODY_BYTES = 1024 * 1024
 MAX_HEADER_BYTES = 300 * 1024
 """curl's limit. Informational responses and trailers count towards it."""
 MAX_CHUNK_LINE_BYTES = 16 * 1024
-MAX_KNOWN_NAMES = 2000
 
-_KNOWN_NAMES: dict[str, str] = {}
-"""The lower case of header names seen before. A response with only these, once each, is parsed faster."""
 _HEAD_END = re.compile(rb"\n\r?\n")
 _STATUS_LINE = re.compile(r"HTTP/(\d(?:\.\d)?)[ \t]+([1-9]\d\d)(?!\d)", re.IGNORECASE)
 _FOLD = re.compile(r"\r?\n[ \t]+")
@@ -138,25 +135,22 @@ def _parse_head(text: str) -> tuple[Response, bool]:
     status, is_http_1_0 = _parse_status_line(lines.pop(0)[:32])
     headers: dict[str, str] = {}
     for line in lines:
-        name, _, value = line.partition(":")
-        if name in _KNOWN_NAMES:
-            headers[_KNOWN_NAMES[name]] = value.strip(" \t\r")
+        name, colon, value = line.partition(":")
+        if not colon or line < "!":  # it begins with a space or a control character
+            break
+        headers[name.lower()] = value.strip(" \t\r")
     if len(headers) == len(lines):
         return Response(status, headers), is_http_1_0
-    return Response(status, *_parse_any_headers(text)), is_http_1_0
+    return Response(status, *_parse_irregular_headers(text)), is_http_1_0
 
 
-def _parse_any_headers(head: str) -> tuple[dict[str, str], dict[str, list[str]]]:
-    """Parse headers that may be new, folded or repeated. Return all of them, and the lines of the repeated ones."""
+def _parse_irregular_headers(head: str) -> tuple[dict[str, str], dict[str, list[str]]]:
+    """Parse headers that may be folded or repeated. Return all of them, and the lines of the repeated ones."""
     values: dict[str, list[str]] = {}
     for line in _FOLD.sub(" ", head).split("\n")[1:]:
         name, colon, value = line.partition(":")
         if not colon:
             raise MalformedHttp("a header has no colon")
-        if len(_KNOWN_NAMES) >= MAX_KNOWN_NAMES:
-            _KNOWN_NAMES.clear()
-        if len(name) < 100:
-            _KNOWN_NAMES[name] = name.lower()
         values.setdefault(name.lower(), []).append(value.strip(" \t\r"))
     headers = {name: ", ".join(dict.fromkeys(lines)) for name, lines in values.items()}
     return headers, {name: lines for name, lines in values.items() if len(lines) > 1}

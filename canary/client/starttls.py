@@ -16,7 +16,7 @@ MAX_REPLY_BYTES = 16 * 1024
 
 
 class _Step(NamedTuple):
-    """What to send, a pattern for the last line of the reply, and how that line begins if the server agrees."""
+    """A command, a pattern for the last line of its reply, and the start of that line if the server agrees."""
 
     name: str
     command: bytes

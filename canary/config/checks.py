@@ -104,7 +104,7 @@ class Check(BaseModel):
 
     @property
     def target(self) -> str:
-        """What is probed, without secrets, for the terminal."""
+        """The probed target, without secrets, for the terminal."""
         return self.request_summary
 
 
