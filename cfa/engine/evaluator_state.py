@@ -80,7 +80,8 @@ class EvaluatorState:
         counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._widen_scope, self._causes, self._is_failing, config.inventory)
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
-        self.jobs = JobDetector(config.inventory, self.triage, Routes.from_config(config.destinations, config.routes))
+        routes = Routes.from_config(config.destinations, config.routes)
+        self.jobs = JobDetector(config.inventory, self.triage, lambda page: routes.destinations_for(page, "page"))
         self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
         self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage) if slow else None

@@ -4,13 +4,12 @@ Pings are not part of the feed, and the times here are those of the engine's own
 how this state is made durable.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
 import msgspec
 
-from cfa.delivery.routes import Routes
 from cfa.detectors.rules.job_state import FAILED, UNFINISHED, Job, JobFailure, JobState
 from cfa.incidents.incident import BlastRadius, FailureExample, Incident, IncidentEvent, JobRuns
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails, close_incident, open_incident, with_details
@@ -33,10 +32,13 @@ class _StoredState(msgspec.Struct):
 
 
 class JobDetector:
-    """The jobs by service, and each one's ``open`` or latest ``closed`` incident."""
+    """The jobs by service, and each one's ``open`` or latest ``closed`` incident.
 
-    def __init__(self, inventory: Inventory, triage: Triage, routes: Routes) -> None:
-        self._inventory, self._triage, self._routes = inventory, triage, routes
+    ``recipients`` returns the destinations of an incident's page.
+    """
+
+    def __init__(self, inventory: Inventory, triage: Triage, recipients: Callable[[Incident], Iterable[str]]) -> None:
+        self._inventory, self._triage, self._recipients = inventory, triage, recipients
         services = sorted(
             (service for service in inventory.services.values() if service.job),
             key=lambda service: len(inventory.needed_by(service.name)),  # a cause must page before its effects
@@ -137,13 +139,13 @@ class JobDetector:
     def explaining_ids(self, incident: Incident) -> list[str]:
         """Return the pages about a needed service that have reached everyone whom a job's page would reach."""
         causes = self._failing_needs(incident.scope["service"])
-        recipients = set(self._routes.destinations_for(incident, "page")) if causes else set()
+        recipients = set(self._recipients(incident)) if causes else set()
         return [
             cause.id
             for cause in causes
             if self._triage.incidents[cause.id].told
             and not self._triage.incidents[cause.id].muted_by
-            and recipients.issubset(self._routes.destinations_for(cause, "page"))
+            and recipients.issubset(self._recipients(cause))
         ]
 
     def is_failing(self, incident: Incident, since: float) -> bool:
