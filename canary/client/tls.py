@@ -3,30 +3,37 @@
 import ssl
 from functools import cache
 from pathlib import Path
+from typing import Literal
 
 from canary.config.connection import ConnectionSettings
 from fivenines_core.io.certificates import load_certificate, verifying_context
 from fivenines_core.io.reloading import ReloadingValue
 
 HTTP_ALPN = ("http/1.1",)
+Verified = Literal["chain and name", "chain", "nothing"]
 
 
-def ssl_context(settings: ConnectionSettings, alpn: tuple[str, ...] = ()) -> ssl.SSLContext:
+def ssl_context(settings: ConnectionSettings, alpn: tuple[str, ...] = (), *, check_name: bool = True) -> ssl.SSLContext:
     """Return the shared context for these settings, which offers the protocols ``alpn``. Do not change it.
 
-    Raises OSError if a file has never been usable.
+    Without ``check_name`` only the chain is verified. Raises OSError if a file has never been usable.
     """
-    return reloading_context(settings.ca_file, settings.certificate_file, settings.key_file, settings.verify, alpn)()
+    verified: Verified = "nothing" if not settings.verify else "chain and name" if check_name else "chain"
+    return reloading_context(settings.ca_file, settings.certificate_file, settings.key_file, verified, alpn)()
 
 
 def tls_context(ca_file: str | None) -> ReloadingValue[ssl.SSLContext]:
     """Return the verifying context for a store's endpoints. Raises OSError if ``ca_file`` is unusable at first."""
-    return reloading_context(Path(ca_file) if ca_file else None, None, None, True, HTTP_ALPN)
+    return reloading_context(Path(ca_file) if ca_file else None, None, None, "chain and name", HTTP_ALPN)
 
 
 @cache
 def reloading_context(
-    ca_file: Path | None, certificate_file: Path | None, key_file: Path | None, verify: bool, alpn: tuple[str, ...]
+    ca_file: Path | None,
+    certificate_file: Path | None,
+    key_file: Path | None,
+    verified: Verified,
+    alpn: tuple[str, ...],
 ) -> ReloadingValue[ssl.SSLContext]:
     """All hosts of a process share it, because loading the system's CAs blocks for a quarter of a second."""
 
@@ -36,8 +43,9 @@ def reloading_context(
         # Python 3.13", ssl).
         context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
         context.options |= ssl.OP_NO_TICKET  # every fresh handshake is a full one
-        if not verify:
-            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.check_hostname = verified == "chain and name"
+        if verified == "nothing":
+            context.verify_mode = ssl.CERT_NONE
         if certificate_file is not None:
             load_certificate(context, certificate_file, key_file or certificate_file)
         if alpn:

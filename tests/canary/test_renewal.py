@@ -89,7 +89,7 @@ def test_a_verdict_on_a_certificate_is_the_same_with_every_python(monkeypatch: p
         context.verify_flags |= ssl.VERIFY_X509_STRICT
         return context
 
-    usual = reloading_context.__wrapped__(None, None, None, True, ())().verify_flags
+    usual = reloading_context.__wrapped__(None, None, None, "chain", ())().verify_flags
     monkeypatch.setattr(ssl, "create_default_context", strict)
-    assert reloading_context.__wrapped__(None, None, None, True, ())().verify_flags == usual
+    assert reloading_context.__wrapped__(None, None, None, "chain", ())().verify_flags == usual
     assert not usual & ssl.VERIFY_X509_STRICT

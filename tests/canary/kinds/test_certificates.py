@@ -8,6 +8,8 @@ import pytest
 import uvloop
 
 from canary.client import attempt
+from canary.client.tls import ssl_context
+from canary.config.connection import ConnectionSettings
 from tests.canary.kinds.connecting import (
     attempts,
     check_of,
@@ -71,6 +73,11 @@ def test_the_server_name_is_sent_and_verified_without_its_trailing_dot(tmp_path,
         trace = probe(f"{scheme}://shop.test.", ca_file=root.file, addresses=[f"127.0.0.1:{port}"])
         other = probe(f"{scheme}://127.0.0.1:{port}", ca_file=root.file, server_name="other.test")
     assert (reason(trace), reason(other), names) == ("ok", "certificate_wrong_host", ["shop.test", "other.test"])
+
+
+def test_a_context_can_verify_the_chain_without_the_name(root):
+    context = ssl_context(ConnectionSettings(ca_file=root.file), check_name=False)
+    assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, False)
 
 
 async def test_a_pooled_connection_warns_at_every_probe_and_notices_the_renewal(tmp_path, root, monkeypatch):
