@@ -204,7 +204,11 @@ def _headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str
         return f"{cause.service}: {_how_it_fails([cause])}, and {_names(alerts[1:])} {verb} with it"
     if "region" in scope:
         return f"{_names(alerts)} in region {scope['region']}: {_how_it_fails(alerts)}"
-    addresses = {endpoint.rpartition(":")[0].strip("[]") for alert in alerts for endpoint in alert.counts.endpoints}
+    addresses = {
+        endpoint if endpoint == scope.get("router") else endpoint.rpartition(":")[0].strip("[]")
+        for alert in alerts
+        for endpoint in alert.counts.endpoints
+    }
     place = (f", {scope['zone']}" if "zone" in scope else "") + (f" ({min(addresses)})" if len(addresses) == 1 else "")
     return f"{_names(alerts)}{place}: {_how_it_fails(alerts)}"
 
