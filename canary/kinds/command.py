@@ -12,7 +12,7 @@ from pathlib import Path, PurePath
 from time import monotonic
 from typing import Annotated, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import AfterValidator, Field, model_validator
 
 from canary.client.probe import Probe
 from canary.client.trace import AttemptFailed, Trace
@@ -31,7 +31,14 @@ _CANNOT_EXECUTE = (126, 127)
 _PLAIN_WORD = re.compile(r"\s*([\w./+-]+)(?:\s|$)")
 _ASSIGNMENT = re.compile(r"\w+=")
 
-_Text = Annotated[str, Field(pattern=r"^[^\x00]*$")]
+
+def _validate_text(text: str) -> str:
+    if "\0" in text:
+        raise ValueError("a program cannot be given a NUL character")
+    return text
+
+
+_Text = Annotated[str, AfterValidator(_validate_text)]
 
 
 class _Running(set[str]):
@@ -50,9 +57,7 @@ class CommandCheck(Kind):
     run: _Text | tuple[_Text, ...] = Field(
         repr=False, description="The command: a line for /bin/sh, or a list of the program and its arguments."
     )
-    env: dict[Annotated[str, Field(pattern=r"^[^=\x00]+$")], _Text] = Field(
-        {}, repr=False, description="Environment variables to add to the canary's own."
-    )
+    env: dict[_Text, _Text] = Field({}, repr=False, description="Environment variables to add to the canary's own.")
     cwd: Path | None = Field(None, description="The directory in which the command runs. Defaults to the canary's.")
     excerpt: bool = Field(True, description="If true, a failure carries the end of the output, without secrets.")
 
@@ -60,6 +65,8 @@ class CommandCheck(Kind):
     def _require_program(self) -> Self:
         if not self._words or not self._words[0]:
             raise ValueError("run needs a command, such as ./smoke-test.sh or [npx, playwright, test]")
+        if not all(name and "=" not in name for name in self.env):
+            raise ValueError("write env as {NAME: value}")
         return self
 
     @property
@@ -70,7 +77,7 @@ class CommandCheck(Kind):
     @property
     def request_summary(self) -> str:
         """The program's name alone, because arguments may be secret."""
-        return f"run {self._program_name}"
+        return self._program_name
 
     def default_name(self, service: str) -> str:
         """Return a name such as ``shop-smoke.sh``."""
@@ -80,8 +87,10 @@ class CommandCheck(Kind):
     def _words(self) -> list[str]:
         if not isinstance(self.run, str):
             return list(self.run)
+        words = shlex.shlex(self.run, posix=True, punctuation_chars=True)
+        words.whitespace_split = True
         try:
-            return shlex.split(self.run, comments=True)
+            return list(words)
         except ValueError:  # the shell knows more syntax than shlex
             return self.run.split()
 

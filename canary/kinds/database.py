@@ -1,4 +1,4 @@
-"""What the checks of databases share: the login, the expected result, and the write that is read back (shell)."""
+"""The base of the database checks: the login, the expected result, and the write that is read back (shell)."""
 
 import operator
 import re

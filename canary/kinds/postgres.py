@@ -8,6 +8,7 @@ from pydantic import Field, field_validator, model_validator
 
 from canary.client.dialer import prepare_connection
 from canary.client.probe import Probe
+from canary.client.tls import ssl_context
 from canary.client.trace import AttemptFailed
 from canary.config.checks import Line
 from canary.config.connection import ConnectionSettings
@@ -96,6 +97,8 @@ class PostgresCheck(DatabaseCheck):
         require_driver("canary.protocols.postgres_client", "asyncpg")
         self.current_password()
         prepare_connection(self._tls_settings, None if self.sslmode == "disable" else ())
+        if self.sslmode == "verify-ca":
+            ssl_context(self._tls_settings, check_name=False)  # loading CAs blocks
 
     async def run(self, probe: Probe) -> None:
         """Log in, run the query, and write."""

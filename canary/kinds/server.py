@@ -1,4 +1,4 @@
-"""What the checks of a server at a host and port share: settings, URL, optional driver and excerpt (shell)."""
+"""The base of the checks of a server at a host and port: settings, URL, optional driver and excerpt (shell)."""
 
 import importlib
 from collections.abc import Iterable

@@ -77,6 +77,13 @@ class TcpCheck(ServerCheck):
         """Load the files for TLS and the proxy."""
         prepare_connection(self, () if self.tls or any(step.starttls for step in self.talk) else None)
 
+    async def attempt(self, probe: Probe) -> Trace:
+        """Run the probe. A step that has received a reply and is still waiting at the deadline got a wrong one."""
+        trace = await super().attempt(probe)
+        if trace.verdict and trace.verdict.reason == "deadline" and trace.phase is Phase.SEMANTIC:
+            trace.fail("answer_mismatch", "no match by the deadline")
+        return trace
+
     async def run(self, probe: Probe) -> None:
         """Connect, send, and read the replies."""
         trace = probe.trace
@@ -104,7 +111,7 @@ class TcpCheck(ServerCheck):
             if step.starttls:
                 dialogue.unread = b""  # plain text must not pass for a reply within TLS
                 await probe.start_tls(writer, self, self.host)
-        trace.failed_step = None
+        trace.phase, trace.failed_step = Phase.WAIT, None
 
 
 async def _send(writer: asyncio.StreamWriter, message: bytes, probe: Probe) -> None:
@@ -133,7 +140,7 @@ async def _await_reply(reader: asyncio.StreamReader, dialogue: Dialogue, step: T
         piece = await reader.read(4096)
         dialogue.unread += piece
         trace.body += piece
-        has_ended = not piece
+        trace.phase, has_ended = Phase.SEMANTIC, not piece
     if not is_met:
         if not trace.body:
             raise AttemptFailed("connection_closed")

@@ -1,4 +1,4 @@
-"""What a DNS response must contain: its code, its records, and patterns on them (pure)."""
+"""The expectations on a DNS response: its code, its records, and patterns on them (pure)."""
 
 import re
 from collections.abc import Sequence

@@ -20,8 +20,8 @@ P = TypeVar("P", bound=asyncio.BaseProtocol)
 class DriverConnections:
     """The connections of one probe. :meth:`close` drops them, in whatever state the driver has left them."""
 
-    def __init__(self, alpn: tuple[str, ...] = ()) -> None:
-        self._alpn = alpn
+    def __init__(self, alpn: tuple[str, ...] = (), *, check_name: bool = True) -> None:
+        self._alpn, self._check_name = alpn, check_name
         self._opened = contextlib.ExitStack()
 
     async def open_socket(self, probe: Probe, check: AddressedCheck) -> socket.socket:
@@ -42,7 +42,7 @@ class DriverConnections:
     ) -> tuple[asyncio.Transport, P]:
         """Shake hands with the server called ``name``, then start the protocol."""
         probe.trace.phase, began = Phase.TLS, monotonic()
-        context = ssl_context(settings, self._alpn)
+        context = ssl_context(settings, self._alpn, check_name=self._check_name)
         transport, protocol = await self.attach(probe, sock, factory, ssl=context, server_hostname=name)
         probe.trace.tls_ms = (monotonic() - began) * 1000
         probe.record_certificates(transport.get_extra_info("ssl_object"), settings)

@@ -4,11 +4,10 @@ import contextlib
 from collections.abc import Mapping
 from time import monotonic
 
-from google.protobuf.message import DecodeError  # type: ignore[import-untyped]
 from google.protobuf.wrappers_pb2 import Int32Value, StringValue  # type: ignore[import-untyped]
 from grpclib.client import Channel, UnaryUnaryMethod
 from grpclib.const import Status
-from grpclib.exceptions import GRPCError, ProtocolError, StreamTerminatedError
+from grpclib.exceptions import GRPCError, StreamTerminatedError
 from grpclib.protocol import H2Protocol
 
 from canary.client.probe import Probe
@@ -54,7 +53,6 @@ async def check_health(
         # grpcio, which a Python check may use.
         call = UnaryUnaryMethod(channel, "/grpc.health.v1.Health/Check", StringValue, Int32Value)
         try:
-            await channel.__connect__()
             reply = await call(StringValue(value=service), metadata=metadata)
         except GRPCError as error:
             trace.phase, trace.body = Phase.SEMANTIC, (error.message or "").encode()
@@ -63,9 +61,12 @@ async def check_health(
             raise AttemptFailed("login_refused" if is_login else "grpc_error", detail) from error
         except StreamTerminatedError as error:
             raise AttemptFailed("connection_closed", f"{error}; check the port, and grpc:// or grpcs://") from error
-        # grpclib asserts that there is a reply and that it is complete, and does not implement compression.
-        except (ProtocolError, DecodeError, AssertionError, NotImplementedError) as error:
-            raise AttemptFailed("protocol_error", "not a reply of the health service") from error
+        except (AttemptFailed, OSError):
+            raise
+        except Exception as error:  # grpclib and h2 raise all kinds of errors for what is not gRPC
+            raise AttemptFailed(
+                "protocol_error", f"not a reply of the health service ({type(error).__name__})"
+            ) from error
     record_response_time(trace, began)
     if reply.value != _SERVING:
         trace.phase, trace.body = Phase.SEMANTIC, _STATUS_NAMES.get(reply.value, str(reply.value)).encode()

@@ -25,7 +25,6 @@ HANG_UP_SECONDS = 1.0
 _SSL_REQUEST = struct.pack("!II", 8, 80877103)
 _REASONS = {  # by the start of the SQLSTATE: "PostgreSQL Error Codes", appendix A of its manual
     "28": "login_refused",
-    "25006": "read_only",
     "53300": "too_many_connections",
     "57P": "not_ready",
     "08003": "connection_closed",
@@ -45,7 +44,7 @@ class Route:
     """Stands in for the event loop in asyncpg, which takes no socket, so that it connects as every other check does."""
 
     def __init__(self, probe: Probe, check: AddressedCheck, tls: ConnectionSettings, sslmode: str) -> None:
-        self.probe, self.connections = probe, DriverConnections()
+        self.probe, self.connections = probe, DriverConnections(check_name=sslmode != "verify-ca")
         self._check, self._tls, self._sslmode = check, tls, sslmode
         self._loop, self._is_connected = asyncio.get_running_loop(), False
 
@@ -62,9 +61,7 @@ class Route:
         sock = await self.connections.open_socket(probe, self._check)
         if not await self._negotiate_tls(sock, probe):
             return await self.connections.attach(probe, sock, factory)
-        # asyncio does not compare the certificate with an empty name.
-        name = "" if self._sslmode == "verify-ca" else self._tls.tls_name(host)
-        return await self.connections.attach_with_tls(probe, sock, factory, self._tls, name)
+        return await self.connections.attach_with_tls(probe, sock, factory, self._tls, self._tls.tls_name(host))
 
     async def _negotiate_tls(self, sock: socket.socket, probe: Probe) -> bool:
         if self._sslmode == "disable":
@@ -87,21 +84,22 @@ class Session:
     """The statements of one probe."""
 
     def __init__(self, connection: asyncpg.Connection) -> None:
-        self._connection = connection
+        self.connection, self.is_writing = connection, False
 
     async def read(self, query: str, seconds: float) -> str | None:
         """Return the text of the first value. The server gives up by itself shortly after ``seconds``."""
         limit_ms = int((max(seconds, 0) + HANG_UP_SECONDS) * 1000)
-        await self._connection.execute(
+        await self.connection.execute(
             f"BEGIN READ ONLY; SET LOCAL statement_timeout = {limit_ms}; "
             f"SET LOCAL idle_in_transaction_session_timeout = {limit_ms}"
         )
-        row = await self._connection.fetchrow(query)
-        await self._connection.execute("ROLLBACK")
+        row = await self.connection.fetchrow(query)
+        await self.connection.execute("ROLLBACK")
         return _as_text(row[0]) if row else None
 
     async def write_and_read(self, table: str, value: WrittenValue) -> bool:
         """Commit a row, and return whether it can be read. It is deleted, as are those that earlier probes left."""
+        self.is_writing = True
         try:
             try:
                 await self._insert(table, value)
@@ -109,14 +107,14 @@ class Session:
                 await self._create(table)
                 await self._insert(table, value)
             own_row = f"FROM {table} WHERE owner = $1 AND token = $2"
-            token = await self._connection.fetchval(f"SELECT token {own_row}", value.owner, value.token)
-            await self._connection.execute(f"DELETE {own_row}", value.owner, value.token)
+            token = await self.connection.fetchval(f"SELECT token {own_row}", value.owner, value.token)
+            await self.connection.execute(f"DELETE {own_row}", value.owner, value.token)
         except asyncpg.InsufficientPrivilegeError as error:
             raise AttemptFailed("write_not_permitted", f"it needs SELECT, INSERT and DELETE on {table}") from error
         return bool(token == value.token)
 
     async def _insert(self, table: str, value: WrittenValue) -> None:
-        await self._connection.execute(
+        await self.connection.execute(
             f"WITH expired AS (DELETE FROM {table} WHERE owner = $1 AND expires_at < now()) "  # noqa: S608 -- validated
             f"INSERT INTO {table} (owner, token, expires_at) VALUES ($1, $2, now() + $3::interval)",
             value.owner,
@@ -132,13 +130,13 @@ class Session:
             asyncpg.UniqueViolationError,
         )
         with contextlib.suppress(*another_location_was_first):
-            await self._connection.execute(f"CREATE TABLE IF NOT EXISTS {table} ({columns})")
+            await self.connection.execute(f"CREATE TABLE IF NOT EXISTS {table} ({columns})")
 
 
 @contextlib.asynccontextmanager
 async def open_session(route: Route, login: Login) -> AsyncIterator[Session]:
     """Log in for the duration of the block. Raises ``AttemptFailed``, with the server's message in the trace's body."""
-    trace, began, connection = route.probe.trace, monotonic(), None
+    trace, began, session = route.probe.trace, monotonic(), None
     try:
         connection = await asyncpg.connect(
             host="canary",  # the route ignores it
@@ -154,22 +152,30 @@ async def open_session(route: Route, login: Login) -> AsyncIterator[Session]:
             timeout=None,
             loop=route,
         )
-        yield Session(connection)
+        yield (session := Session(connection))
         record_response_time(trace, began)
-    except asyncpg.PostgresError as error:
-        trace.phase, trace.body = Phase.SEMANTIC, str(error.args[0] if error.args else "").encode()
-        reason = next((reason for start, reason in _REASONS.items() if error.sqlstate.startswith(start)), None)
-        raise AttemptFailed(reason or ("query_failed" if connection else "login_refused"), error.sqlstate) from error
-    except (asyncpg.InterfaceError, asyncpg.InternalClientError) as error:
+    except (AttemptFailed, OSError):
+        raise
+    except Exception as error:  # asyncpg raises all kinds of errors for what is not PostgreSQL
         trace.body = str(error).encode()
-        is_lost = connection is not None and connection.is_closed()
-        raise AttemptFailed(
-            "connection_closed" if is_lost else "query_failed" if connection else "protocol_error"
-        ) from error
+        raise AttemptFailed(*_reason(error, session)) from error
     finally:
         with contextlib.closing(route.connections):
-            if connection is not None:
-                await _log_out(connection)
+            if session is not None:
+                await _log_out(session.connection)
+
+
+def _reason(error: Exception, session: Session | None) -> tuple[str, str]:
+    """Return the reason code and detail for an error during the login, or in ``session``."""
+    if not isinstance(error, asyncpg.PostgresError):
+        if session is None:
+            return "protocol_error", "the login could not be completed"
+        return "connection_closed" if session.connection.is_closed() else "query_failed", ""
+    detail = f"SQLSTATE {error.sqlstate}"
+    if isinstance(error, asyncpg.ReadOnlySQLTransactionError) and session and session.is_writing:
+        return "read_only", detail
+    known = (reason for start, reason in _REASONS.items() if str(error.sqlstate).startswith(start))
+    return next(known, "query_failed" if session else "login_refused"), detail
 
 
 async def _log_out(connection: asyncpg.Connection) -> None:

@@ -44,7 +44,7 @@ async def run_in_group(argv: Sequence[str], env: Mapping[str, str], cwd: Path | 
                 raise
     finally:
         _signal(groups, signal.SIGKILL)
-        reaped = loop.run_in_executor(waiter, guard.communicate)
+        reaped = loop.run_in_executor(waiter, _reap, guard, groups)
         waiter.shutdown(wait=False)
         await asyncio.wait({reaped}, timeout=GRACE_SECONDS)
 
@@ -53,6 +53,15 @@ def _signal(groups: Sequence[int], number: signal.Signals) -> None:
     for group in groups:
         with contextlib.suppress(ProcessLookupError, PermissionError):
             os.killpg(group, number)
+
+
+def _reap(guard: subprocess.Popen[bytes], groups: Sequence[int]) -> None:
+    """Wait for the guard, and for the command's orphans, which are ours if this is a container's first process."""
+    guard.communicate()
+    for group in groups:
+        with contextlib.suppress(ChildProcessError):
+            while True:
+                os.waitpid(-group, 0)
 
 
 @contextlib.contextmanager

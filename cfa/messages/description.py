@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from cfa.incidents.incident import FailureExample, Incident
-from cfa.messages.message import Fact, ServiceRow
+from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, ServiceRow
 from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
@@ -95,5 +95,13 @@ def response_facts(example: FailureExample | None) -> Iterator[Fact]:
         yield Fact("Redirected to", example.redirected_to, is_quote=True)
     if example.detail and (reason is None or reason.has_detail or (example.status or 400) < 400):
         yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
-    if example.body:
+    if example.body and example.reason == "command_failed":
+        yield Fact("Output", last_words(example.body), is_quote=True)
+    elif example.body:
         yield Fact("Response", example.body, is_quote=True)
+
+
+def last_words(output: str) -> str:
+    """Shorten a program's output to the length of a quote, keeping its end."""
+    end = " ".join(output.split()[-MAX_QUOTE_WORDS:])[1 - MAX_QUOTE_CHARS :].lstrip()
+    return end if end == output else f"…{end}"

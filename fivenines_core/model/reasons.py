@@ -93,8 +93,8 @@ NETWORK_REASONS = {
     "proxy_connect_failed": Reason(
         _UNREACHABLE, "proxy cannot reach it", "check that it is running, then the proxy's log", has_detail=True
     ),
-    "ping_timeout": Reason(_TIMEOUT, "no reply to ping", "check that the host is up, then firewalls", "the address"),
-    "ping_rejected": Reason(_UNREACHABLE, "ping failed", "check that the host is up, then routes", has_detail=True),
+    "ping_timeout": Reason(_TIMEOUT, "no reply", "check that the host is up, then firewalls", "the address"),
+    "ping_rejected": Reason(_UNREACHABLE, "unreachable", "check that the host is up, then routes", has_detail=True),
     "ping_not_permitted": Reason(
         _UNREACHABLE, "the canary may not ping", "add the canary's group to the sysctl net.ipv4.ping_group_range"
     ),
@@ -127,7 +127,7 @@ CHECK_REASONS = {
     "login_refused": Reason(_FAULT, "login refused", "check the user, the password and the access rules", "the login"),
     "not_ready": Reason(_FAULT, "not ready for requests", "check whether it is starting, stopping or recovering"),
     "too_many_connections": Reason(_FAULT, "too many connections", "check which clients hold its connections"),
-    "read_only": Reason(_FAULT, "database is read-only", "check for a failover, a full disk or lost replicas", "write"),
+    "read_only": Reason(_FAULT, "writes refused", "check for a failover, a full disk or lost replicas"),
     "query_failed": Reason(_FAULT, "query failed", _CHECK_LOG, "the query or command"),
     "value_mismatch": _wrong("unexpected result", _CHECK_DATA, "expect"),
     "write_not_read_back": _wrong("write not read back", "check whether reads go to a replica, or data is evicted"),
@@ -135,8 +135,8 @@ CHECK_REASONS = {
     "protocol_error": Reason(
         _FAULT, "invalid response", "check what listens on that port", "the port", has_detail=True
     ),
-    "grpc_not_serving": Reason(_FAULT, "gRPC service not serving", "check its log and its dependencies"),
-    "grpc_error": Reason(_FAULT, "gRPC error", _CHECK_LOG, "the service's name", has_detail=True),
+    "grpc_not_serving": Reason(_FAULT, "not serving", "check its log and its dependencies"),
+    "grpc_error": Reason(_FAULT, "call failed", _CHECK_LOG, "the service's name", has_detail=True),
     "command_failed": Reason(_FAULT, "command failed", "read its output, or run it yourself", has_detail=True),
     "command_not_started": Reason(_FAULT, "command not started", "install the program", "run", has_detail=True),
     "still_running": Reason(_FAULT, "previous run has not ended", "run it less often", "every"),
