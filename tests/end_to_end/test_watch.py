@@ -104,4 +104,4 @@ def test_what_has_never_answered_is_paged_and_nothing_calls_it_well(tmp_path: Pa
             )
             assert status.returncode == 1
             assert "1 incident" in status.stdout
-            assert ready(tmp_path) == (503, '{"ready":false,"reason":"1 of 2 cells have answered"}')
+            assert ready(tmp_path) == (200, '{"ready":true}')  # the monitor works; it is the service that is down
