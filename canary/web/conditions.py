@@ -174,6 +174,8 @@ def _parse_value(text: str) -> object:
         raise ValueError(f"write true, false or null as JSON does, or '{text}' in quotes for the text")
     if re.search(r"""[\s"'\[\]()]|^[=<>]""", PLACEHOLDER.sub("x", text)):
         raise ValueError(f"write a number, true, false, null, one word, a text in quotes or a list, not {text}")
+    if re.search("[,|]", text):
+        raise ValueError(f"for several values write in [a, b] or not in [a, b], and for one text quotes: '{text}'")
     return text
 
 

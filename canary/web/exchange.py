@@ -8,6 +8,7 @@ from time import monotonic, time
 from canary.client.attempt import AttemptRequest
 from canary.client.classify import failed
 from canary.client.client_certificate import refusal_in_response
+from canary.client.connection import IsEnough
 from canary.client.dialer import prepare_connection
 from canary.client.probe import HostTools, Probe
 from canary.client.tls import HTTP_ALPN
@@ -23,7 +24,7 @@ from canary.web.redirects import REDIRECTS, is_upgrade, redirected, resolve_url
 from canary.web.request import HttpRequest
 from canary.web.sent_secrets import body_secrets, http_secrets
 from canary.web.session import Session, cookie_target
-from canary.web.templates import PLACEHOLDER, fill_url
+from canary.web.templates import NO_VALUES, PLACEHOLDER, Values, fill_url
 from canary.web.urls import UrlTarget, parse_target, split_url
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.attributes import REDIRECTED_TO, fitting
@@ -65,7 +66,6 @@ class Requester:
         self._home = parse_target(home_url)
         self._endpoint = _endpoint(name, self._home, addresses)
         self._connection = Connection.POOLED if pooled else Connection.FRESH
-        self._is_enough = partial(is_enough, request, {})
         self._login: dict[str, str] | None = None
         self._message = Message(request.method, home_url, self._home, {})
         self._encode: Callable[[str], bytes] = self._message.encode
@@ -84,7 +84,7 @@ class Requester:
             probe.deadline,
             address=probe.address,
             settings=request,
-            is_enough=self._is_enough,
+            is_enough=self._enough_by(probe.deadline, NO_VALUES),
         )
         trace = await self._tools.http.attempt(attempt)
         if trace.verdict is None:
@@ -131,6 +131,11 @@ class Requester:
 
     def close(self) -> None:
         """Do nothing: connections belong to the host's pool."""
+
+    def _enough_by(self, deadline: float, values: Values) -> IsEnough:
+        """Return the test for a body that may never end. It is called only when more of the body has arrived."""
+        halfway = (monotonic() + deadline) / 2
+        return lambda response: is_enough(self._request, values, response, is_late=monotonic() > halfway)
 
     def _constant_message(self) -> Message:
         """Return the request of a check, which changes only with the files of its login."""
@@ -216,7 +221,6 @@ class Requester:
                 address = format_address(host_and_port(first, 0)[0], target.port)
         message = session.with_cookies(message, time())
         session.sent.append(message)
-        enough = partial(is_enough, request, session.values)
         attempt = AttemptRequest(
             endpoint,
             connection,
@@ -225,7 +229,7 @@ class Requester:
             deadline,
             address=address,
             settings=settings,
-            is_enough=enough,
+            is_enough=self._enough_by(deadline, session.values),
         )
         trace = await self._tools.http.attempt(attempt)
         if trace.address:

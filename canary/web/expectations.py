@@ -20,6 +20,7 @@ from fivenines_core.model.masking import MASK, SECRET_NAME, without_secrets
 _MAX_SHOWN_CHARS = 80
 _MAX_MASKED_CHARS = 2000
 _STREAM = re.compile(r"(?i)text/event-stream|multipart/x-mixed-replace|application/(x-ndjson|ogg)|audio/|video/")
+_DOCUMENT = re.compile(r"(?i)[^;]*[/+](html|xml|json)\s*(;|$)")
 
 
 class Mismatch(Exception):
@@ -68,18 +69,20 @@ def verify_response(request: HttpRequest, url: str, response: Response | Trace, 
             _verify_json(request, json_document(text), values)
 
 
-def is_enough(request: HttpRequest, values: Values, response: Response) -> bool:
+def is_enough(request: HttpRequest, values: Values, response: Response, *, is_late: bool) -> bool:
     """Return True if the rest of a body that has no declared length, and may never end, need not be awaited.
 
-    Without an expectation of the body this holds only for streams: a page that stalls half way is not healthy.
+    A page that stalls half way is not healthy. So without an expectation of the body this holds only for streams, and
+    a document counts as endless only if it still grows when half of the timeout is over (``is_late``).
     """
     if request.follow and response.status in REDIRECTS and "location" in response.headers:
         return True
     if response.status not in accepted_codes(request.expect_status):
         return bool(response.body)
+    content_type = response.headers.get("content-type", "")
     if request.needs_body or request.needs_whole_body:
-        return _start_suffices(request, response, values)
-    return _STREAM.match(response.headers.get("content-type", "")) is not None
+        return (is_late or not _DOCUMENT.match(content_type)) and _start_suffices(request, response, values)
+    return _STREAM.match(content_type) is not None
 
 
 def _start_suffices(request: HttpRequest, response: Response | Trace, values: Values) -> bool:

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import BeforeValidator, Field, JsonValue, model_validator
 
 from canary.client.response import MAX_BODY_BYTES
-from canary.config.checks import JsonPath, Line, Pattern
+from canary.config.checks import HeaderName, JsonPath, Line, Pattern
 from canary.config.connection import ConnectionSettings
 from canary.web.conditions import ConditionText
 from canary.web.login_settings import LoginSettings
@@ -83,7 +83,7 @@ class HttpRequest(ClientSettings):
     expect_headers: dict[Line, Pattern] = Field(
         {}, description="Maps a response header to a regular expression that its value must match."
     )
-    lacks_headers: dict[Line, Pattern] = Field(
+    lacks_headers: dict[HeaderName, Pattern] = Field(
         {},
         description="Maps a response header to a regular expression that its value must not match. With an empty "
         "one, the header must be absent.",

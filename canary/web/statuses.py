@@ -37,8 +37,13 @@ def accepted_codes(statuses: tuple[int | str, ...]) -> frozenset[int]:
 
 def is_status_range(text: str) -> bool:
     """Return True if the text stands for several statuses among the standard ones, and so is hardly a page's text."""
-    codes = _codes(text.strip().lower())
-    return len(codes) > 1 and text.strip().lower() != "any" and all(int(n) <= 600 for n in re.findall(r"\d+", text))
+    text = text.strip().lower()
+    if len(_codes(text)) < 2 or text == "any":
+        return False
+    numbers = [int(number) for number in re.findall(r"\d+", text)]
+    if len(numbers) == 2 and numbers[0] // 100 != numbers[1] // 100 and (numbers[0] < 200 or numbers[0] % 100):
+        return numbers[1] % 100 == 99 and numbers[1] < 600  # 100-200 and 250-500 are rather prices or sizes
+    return max(numbers) <= 600
 
 
 def _normalize(written: Any) -> tuple[int | str, ...]:

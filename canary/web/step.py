@@ -6,7 +6,15 @@ from collections.abc import Sequence
 from typing import Annotated, Any, Self
 from urllib.parse import urljoin, urlsplit
 
-from pydantic import AfterValidator, BeforeValidator, Field, JsonValue, model_validator
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    JsonValue,
+    SerializerFunctionWrapHandler,
+    model_serializer,
+    model_validator,
+)
 
 from canary.config.checks import Line
 from canary.web.keep import KeptSource
@@ -20,9 +28,12 @@ MAX_STEPS = 20
 UUID = "uuid"
 """The placeholder that every run fills with a new random id."""
 
+_PATH_IN_PLACEHOLDER = re.compile(rf"\{{\{{ *({NAME})[.\[]")
 _TEMPLATED = {"url", "headers", "body", "form", "require", "token", "username", "password"} | {
     name for name in HttpRequest.model_fields if name.startswith(("expect_", "lacks"))
 }
+_SETTING_GROUPS = (LOGIN_SETTINGS, ("proxy", "proxy_password_file"), ("certificate_file", "key_file"))
+"""A step that writes one setting of a group takes none of that group from its journey."""
 
 
 def _validate_step_url(url: str) -> str:
@@ -64,20 +75,30 @@ class Step(HttpRequest):
             raise ValueError("the response to HEAD has no body to keep a value from; write get: URL")
         return self
 
+    @model_serializer(mode="wrap")
+    def _without_inherited(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """Leave out the settings that come from the journey, so that a saved step does not gain them as its own."""
+        inherited = ClientSettings.model_fields.keys() - self.model_fields_set
+        return {name: value for name, value in serialize(self).items() if name not in inherited}
+
     def placeholders(self) -> set[str]:
         """Return the names of the values that the step uses."""
-        return set(PLACEHOLDER.findall(json.dumps(self.model_dump(include=_TEMPLATED))))
+        return set(PLACEHOLDER.findall(self.templates()))
+
+    def templates(self) -> str:
+        """Return all settings that may hold placeholders, as one text."""
+        return json.dumps(self.model_dump(include=_TEMPLATED))
 
     def within(self, journey: ClientSettings, url: str) -> "Step":
         """Return the step with this URL, and with the journey's settings where it has none of its own."""
-        fields = ClientSettings.model_fields
-        update = {name: getattr(journey, name) for name in fields if getattr(self, name) == fields[name].default}
+        own = self.model_fields_set | set(LOGIN_SETTINGS if self.has_login else ())
+        own = own.union(*(group for group in _SETTING_GROUPS if not own.isdisjoint(group)))
+        update = {name: getattr(journey, name) for name in ClientSettings.model_fields if name not in own}
         if self.expects_redirect:
             update.pop("follow", None)
         own_names = {name.lower() for name in (*self.headers, *self.header_files)}
-        if self.has_login:
+        if own.issuperset(LOGIN_SETTINGS):
             own_names.add("authorization")
-            update = {name: value for name, value in update.items() if name not in LOGIN_SETTINGS}
         for name in ("headers", "header_files"):
             shared = {key: value for key, value in getattr(journey, name).items() if key.lower() not in own_names}
             update[name] = shared | getattr(self, name)
@@ -130,5 +151,10 @@ def check_placeholders(steps: Sequence[Step]) -> None:
             raise ValueError(
                 f"step {number} uses {{{{{unknown[0]}}}}}, which no earlier step keeps; add keep: {{{unknown[0]}: …}} "
                 f"to one, or use {', '.join(sorted(known))}"
+            )
+        if name := next((name for name in _PATH_IN_PLACEHOLDER.findall(step.templates()) if name in known), None):
+            raise ValueError(
+                f"step {number} has a path after {{{{{name}, but a placeholder holds only a name; keep the value "
+                "itself, as in keep: {cart_id: cart.id}"
             )
         known |= step.keep.keys()

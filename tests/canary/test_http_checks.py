@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import time
 from urllib.parse import parse_qs
 
 import pytest
@@ -26,6 +27,9 @@ from tests.canary.web_server import canary_host, probe, redirect, server, short
         ({"expect_headers": {"vary": "^b$"}, "lacks_headers": {"vary": "c"}}, ""),
         ({"lacks_headers": {"Vary": "^a$"}}, "header_mismatch"),
         ({"lacks_headers": {"vary": ""}}, "header_mismatch"),
+        ({"lacks_headers": {"Vary:": ""}}, "header_mismatch"),
+        ({"expect": "100-200"}, "body_mismatch"),
+        ({"expect": "200-204"}, ""),
         ({"expect_url": "^https://"}, "url_mismatch"),
         ({"require": ["n > 2", "n > 3"]}, "json_mismatch"),
     ],
@@ -33,6 +37,12 @@ from tests.canary.web_server import canary_host, probe, redirect, server, short
 async def test_expectations(expected, reason):
     async with server({"/": {"text": '{"n": 3}\n', "headers": [("Vary", "a"), ("Vary", "b")]}}) as site:
         assert (await probe(get=site.url, **expected))[0] == reason
+
+
+@pytest.mark.parametrize("condition", ["state != error,down", "state != error|down", "a != 1,b!=2", "n != 1,000"])
+def test_several_values_in_one_word_are_refused_since_they_would_always_differ(condition):
+    with pytest.raises(ValueError, match=r"not in \[a, b\]"):
+        short(get="http://127.0.0.1/", require=condition)
 
 
 async def test_a_failed_condition_shows_the_value_unless_it_is_secret():
@@ -175,6 +185,27 @@ async def test_an_endless_body_passes_only_once_its_expectations_are_met(handler
     async with server({"/": handler}) as site:
         found, _ = await probe(0.3 if reason == "deadline" else 30, get=site.url, **settings)
     assert found == reason or (reason, found) == ("deadline", "connect_timeout")
+
+
+@pytest.mark.parametrize("content_type", ["text/html; charset=utf-8", "application/json", "application/rss+xml"])
+async def test_a_document_that_breaks_off_after_the_expected_text_fails(content_type):
+    async def breaks_off(request):
+        response = web.StreamResponse(headers={"Content-Type": content_type})
+        await response.prepare(request)
+        await response.write(b"Welcome")
+        await asyncio.sleep(0.3)
+        request.transport.close()
+        return response
+
+    async with server({"/": breaks_off}) as site:
+        assert (await probe(30, get=site.url, expect="Welcome"))[0] == "connection_closed"
+
+
+async def test_a_document_that_still_grows_after_half_of_the_timeout_is_endless(monkeypatch):
+    readings = itertools.count(step=20)
+    monkeypatch.setattr(exchange, "monotonic", lambda: time.monotonic() + next(readings))
+    async with server({"/": dripping("text/html")}) as site:
+        assert (await probe(30, get=site.url, expect="tick"))[0] == ""
 
 
 def issuer():

@@ -140,3 +140,18 @@ def test_a_journey_that_cannot_work_is_refused(steps, remedy):
     with pytest.raises(ValueError) as error:  # noqa: PT011
         short(steps=steps)
     assert remedy in str(error.value)
+
+
+def test_a_step_can_undo_the_settings_of_its_journey_also_after_it_was_saved():
+    shared = {"verify": False, "proxy": "http://127.0.0.1:1", "username": "u", "password": "p"}
+    steps = [{"get": "https://a.test/"}, {"get": "https://b.test/", "verify": True, "proxy": None, "token": None}]
+    written = short(steps=steps, **shared)
+    for journey in (written, type(written).model_validate_json(written.model_dump_json())):
+        first, second = ({name: getattr(step, name) for name in shared} for step in journey.resolved_steps())
+        assert first == shared
+        assert second == {"verify": True, "proxy": None, "username": None, "password": None}
+
+
+def test_a_path_in_a_placeholder_is_refused():
+    with pytest.raises(ValueError, match="a placeholder holds only a name"):
+        short(steps=[{"get": "https://a.test/", "keep": {"cart": "cart"}}, {"delete": "/carts/{{cart.id}}"}])
