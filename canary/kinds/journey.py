@@ -2,7 +2,7 @@
 
 import uuid
 from time import monotonic
-from typing import Literal, NamedTuple, Self
+from typing import Any, Literal, NamedTuple, Self
 
 from pydantic import Field, model_validator
 
@@ -16,7 +16,7 @@ from canary.web.keep import extract
 from canary.web.request import ClientSettings
 from canary.web.session import Session
 from canary.web.statuses import accepted_codes
-from canary.web.step import MAX_STEPS, UUID, Step, WrittenStep, check_placeholders, home_urls
+from canary.web.step import MAX_STEPS, UUID, ShortStep, Step, WrittenStep, check_placeholders, home_urls
 from canary.web.templates import PLACEHOLDER
 from canary.web.urls import MAX_SUMMARY_CHARS, parse_target
 from fivenines_core.model.masking import without_secrets
@@ -38,6 +38,14 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
     steps: tuple[WrittenStep, ...] = Field(
         min_length=1, max_length=MAX_STEPS, description="The requests, in order. See docs/reference/checks/journeys.md."
     )
+
+    @classmethod
+    def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
+        """Refuse the settings that only a step has."""
+        step_keys = {field.alias or name for name, field in ShortStep.model_fields.items()} - cls.model_fields.keys()
+        if key := next((key for key in written if key in step_keys), None):
+            raise ValueError(f"{key} is a setting of one step; move it into an entry of steps")
+        return written
 
     @model_validator(mode="after")
     def _check_steps(self) -> Self:

@@ -15,7 +15,9 @@ def _split_words(value: Any) -> Any:
     return value.split() if isinstance(value, str) else value
 
 
-def _strip(value: Any) -> Any:
+def _normalize_token(value: Any) -> Any:
+    if isinstance(value, str) and value.lower().startswith("bearer "):
+        raise ValueError("write the token alone; the word Bearer is added to it")
     return value.strip() if isinstance(value, str) else value
 
 
@@ -52,7 +54,7 @@ class LoginSettings(BaseModel):
     header_files: dict[Line, Path] = Field(
         {}, max_length=50, description="Maps a request header to the file that holds its secret value."
     )
-    token: Annotated[Secret, BeforeValidator(_strip)] | None = Field(
+    token: Annotated[Secret, BeforeValidator(_normalize_token)] | None = Field(
         None, repr=False, description="A bearer token to send with the request, usually as ${NAME}."
     )
     token_file: Path | None = Field(None, description="The file with a bearer token to send with the request.")

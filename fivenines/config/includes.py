@@ -60,6 +60,8 @@ class Includes:
         except OSError as error:
             raise node.error(f"include: {folder / base} cannot be read", str(error.strerror)) from error
         names_found = glob.glob(pattern, root_dir=folder, recursive=True)  # noqa: PTH207 -- Path.glob matches hidden files
+        if not names_found and (other := min(glob.glob("*.y*ml", root_dir=folder / base), default=None)):  # noqa: PTH207
+            self.warnings.append(node.message(("include",), f"{pattern} matches no file, not even {base / other}"))
         yield from (folder / name for name in sorted(names_found) if not (folder / name).is_dir())
 
 

@@ -34,7 +34,7 @@ def secrets_of(use: Use, text: str) -> Iterator[Secret]:
     if url:
         yield from _url_secrets(url, use, is_secret=is_secret)
     if (is_secret and not url) or not _SECRET_URL_KEYS.isdisjoint(keys):
-        yield Secret(use.value)
+        yield from map(Secret, dict.fromkeys((use.value, unquote(use.value))))
 
 
 def _url_secrets(url: re.Match[str], use: Use, *, is_secret: bool) -> Iterator[Secret]:
@@ -54,4 +54,5 @@ def _url_secrets(url: re.Match[str], use: Use, *, is_secret: bool) -> Iterator[S
         else:
             before = url.string[url.start("host") : begin] + "/" * value.startswith("/")
             yield Secret(value.removeprefix("/"), after=before)
-            yield from (Secret(value),) if is_secret and value == use.value and not value.startswith("/") else ()
+            if is_secret and value == use.value and not value.startswith("/"):
+                yield from map(Secret, dict.fromkeys((value, unquote(value))))

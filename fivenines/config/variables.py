@@ -18,6 +18,7 @@ FREE_KEYS = {"headers", "json", "form", "options", "env", "params", "expect", "e
 """Settings whose own keys the user chooses, so that those keys say nothing about their values."""
 _BEFORE_PASSWORD = re.compile(r"\w+://[^/?#@]*")
 _AFTER_PASSWORD = re.compile(r"[^/?#]*@")
+_BEFORE_PARAMETER = re.compile(r"(?:\w+://|/)[^\s?]*\?(?:\S*&)?[^\s=&]+=")
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,9 +73,7 @@ def _fill_text(
         elif match["default"] is not None and not environ.get(name):
             text += match["default"]
         elif name in environ:
-            value = environ[name]
-            if _BEFORE_PASSWORD.fullmatch(text) and _AFTER_PASSWORD.match(written, position):
-                value = quote(value, safe="%:")  # a / or # in a password would end the URL's host
+            value = _escape_in_url(environ[name], text, written[position:])
             variables.filled.append(Use(name, path, node, value, text))
             filled[name] = value
             text += value
@@ -86,6 +85,15 @@ def _fill_text(
     variables.warnings += [node.message(path, warning) for warning in _warnings(written, path, environ)]
     result = replace(node, value=text + written[position:], filled=filled if "${" in written else None)
     return replace(result, plain=False) if filled and result.is_null else result
+
+
+def _escape_in_url(value: str, before: str, after: str) -> str:
+    """Percent-encode what would end or change the value, if it is the password or a parameter of a URL."""
+    if _BEFORE_PASSWORD.fullmatch(before) and _AFTER_PASSWORD.match(after):
+        return quote(value, safe="%:")
+    if _BEFORE_PARAMETER.fullmatch(before):
+        return re.sub("[#&+]", lambda char: quote(char[0]), value)
+    return value
 
 
 def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[str]:

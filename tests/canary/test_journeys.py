@@ -155,3 +155,12 @@ def test_a_step_can_undo_the_settings_of_its_journey_also_after_it_was_saved():
 def test_a_path_in_a_placeholder_is_refused():
     with pytest.raises(ValueError, match="a placeholder holds only a name"):
         short(steps=[{"get": "https://a.test/", "keep": {"cart": "cart"}}, {"delete": "/carts/{{cart.id}}"}])
+
+
+@pytest.mark.parametrize(
+    ("settings", "remedy"),
+    [({"expect": "ok"}, "move it into an entry of steps"), ({"token": "Bearer abc"}, "write the token alone")],
+)
+def test_a_misplaced_setting_is_refused_with_its_remedy(settings, remedy):
+    with pytest.raises(ValueError, match=remedy):
+        short(steps=["https://a.test/"], **settings)

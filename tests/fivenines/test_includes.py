@@ -97,3 +97,8 @@ async def test_a_reload_refuses_a_check_that_cannot_run(files):
     files("include: d/*.yaml", d_b="services:\n  b: {kind: python, probe: nowhere}")
     outcome = await reloader._handle_request(_RecordingRunner({"canary"}), ReloadRequest())
     assert outcome.problems[0].startswith("etc/d/b.yaml:2: services.b: ")
+
+
+def test_a_pattern_that_misses_all_files_of_its_folder_is_a_warning(files):
+    (warning,) = files("include: d/*.yml", d_a="services: {api: 'https://api.example'}").origin.warnings
+    assert "d/*.yml matches no file, not even d/a.yaml" in warning

@@ -192,3 +192,10 @@ def test_destinations_take_their_secrets_from_variables(env):
     secrets = (slack.url, apprise.url, pagerduty.routing_key, mail.smtp.password)
     assert secrets == ("https://hooks.slack.example/T0/abc", "tgram://1:word/2", "k" * 32, "swordfish")
     assert without_secrets(" ".join(secrets)) == "*** *** *** ***"
+
+
+def test_a_parameter_of_a_url_is_encoded_and_masked_in_both_forms(env):
+    env(KEY="s3#c&r+t", QUERY="a=1&b=2")
+    config = parse("services: {s: 'https://shop.example/?${QUERY}&key=${KEY}&c=3'}", "f.yaml")
+    assert config.canary.checks[0].url == "https://shop.example/?a=1&b=2&key=s3%23c%26r%2Bt&c=3"
+    assert without_secrets("bad key s3#c&r+t or s3%23c%26r%2Bt") == "bad key *** or ***"
