@@ -80,7 +80,9 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
 
 
 def _shared_address(parts: Sequence[AffectedService]) -> str | None:
-    return parts[0].address if all(part.address == parts[0].address for part in parts) else None
+    """Return the address at which all of them fail, if there is one. A ping's port is 0."""
+    address = parts[0].address
+    return address.removesuffix(":0") if address and all(part.address == address for part in parts) else None
 
 
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:

@@ -81,8 +81,10 @@ def example_of(reason: str, examples: Collection[FailureExample]) -> FailureExam
 
 
 def failure_phrase(reason: str, examples: Collection[FailureExample]) -> str:
-    """Say how requests failed, with the HTTP status of an example if the reason needs one."""
+    """Say how requests failed, with the HTTP status of an example if the reason needs one, or in a check's own words."""
     example = example_of(reason, examples)
+    if example and example.detail and reason == "check_failed":
+        return shorten(example.detail, MAX_NAME_CHARS)
     return phrase_of(reason, example.status if example else None)
 
 
@@ -93,7 +95,8 @@ def response_facts(example: FailureExample | None) -> Iterator[Fact]:
     reason = REASONS.get(example.reason)
     if example.redirected_to:
         yield Fact("Redirected to", example.redirected_to, is_quote=True)
-    if example.detail and (reason is None or reason.has_detail or (example.status or 400) < 400):
+    is_in_title = example.detail == failure_phrase(example.reason, [example])
+    if example.detail and not is_in_title and (reason is None or reason.has_detail or (example.status or 400) < 400):
         yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
     if example.body and example.reason == "command_failed":
         yield Fact("Output", last_words(example.body), is_quote=True)

@@ -109,26 +109,29 @@ class ServiceMonitor:
     def status(self, at: float) -> ServiceStatus:
         """Return the service's state for display."""
         outage, (seconds, reason) = self.state.alerts.get("outage"), self.wait(at)
-        # Without an alert, only a good result shows health: a single failure proves nothing either way.
-        results = [
-            (check, vote.last_at if outage else vote.good_at)
-            for (check, _), target in self.results.targets()
-            for vote in target.votes.values()
-        ]
-        is_known = any(
-            at - last_at <= self.results.timing(check).unknown_seconds
-            and not self._environment.is_removed(check, last_at)
-            for check, last_at in results
-        )
+        is_known, last_result_at = False, 0.0
+        for name, check in self.state.checks.items():
+            proven_at = 0.0
+            for target in check.targets.values():
+                for vote in target.votes.values():
+                    last_result_at = max(last_result_at, vote.good_at, vote.failed_at)
+                    # Without an alert, only a good result shows health: a single failure proves nothing either way.
+                    proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
+            is_known = is_known or self._is_recent(name, proven_at, at)
         is_firing = outage is not None and outage.state is AlertState.FIRING
         return ServiceStatus(
             state="firing" if is_firing else "unknown" if not is_known else "pending" if outage else "healthy",
             since=outage.started_at if outage else None,
             down_seconds=self.state.history.downtime(at) if outage else 0.0,
-            last_result_at=max((target.last_at for _, target in self.results.targets()), default=None),
+            last_result_at=last_result_at or None,
             page_after_seconds=seconds,
             page_after_reason=reason,
         )
+
+    def _is_recent(self, check: str, result_at: float, now: float) -> bool:
+        """Return whether a result still says something about the present."""
+        is_fresh = now - result_at <= self.results.timing(check).unknown_seconds
+        return is_fresh and not self._environment.is_removed(check, result_at)
 
     # --- Results ---
 

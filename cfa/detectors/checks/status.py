@@ -1,13 +1,11 @@
 """The current state of one service's checks, as the API and the metrics show it (pure)."""
 
-from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from fivenines_core.model.page_after import PageAfterReason
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ServiceStatus:
+class ServiceStatus(NamedTuple):
     """A service's state by its checks alone.
 
     ``pending`` means down, but not yet for ``page_after_seconds``; ``firing`` that its alert is open. ``unknown`` means

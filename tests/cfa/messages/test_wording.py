@@ -85,7 +85,7 @@ def test_the_longest_page_for_one_service_keeps_its_limits_and_its_links(reason:
     message = last_message(story)
     assert len(message.text.split()) <= MAX_WORDS
     assert len(message.first_line) <= MAX_FIRST_LINE_CHARS
-    assert phrase_of(reason, 500) in message.first_line
+    assert ("it is 1" if reason == "check_failed" else phrase_of(reason, 500)) in message.first_line
     assert facts(message)["Next"] == step_of(reason, 500)
     assert {"Detail", "Response"} & facts(message).keys()
     assert [link.label for link in message.links] == ["Runbook", "Acknowledge"]
@@ -134,6 +134,19 @@ def test_services_that_fail_differently_are_not_given_one_failure_or_a_cause() -
     story.failure_of = lambda probe: {"reason": "deadline", "status": None} if probe.service == "api" else {}
     story.run(5, lambda _: True)
     assert last_message(story).title == "api and shop fail at the same time"
+
+
+def test_a_python_check_says_in_the_first_line_why_it_fails() -> None:
+    story = Story({"shop": {}})
+    story.failure_of = lambda _: {
+        "reason": "check_failed",
+        "status": None,
+        "detail": "501 orders wait",
+        "asked": "queue",
+    }
+    story.run(5, down("shop"))
+    assert last_message(story).first_line == "PAGE shop: 501 orders wait on queue"
+    assert "Detail" not in facts(last_message(story))
 
 
 def test_a_partial_failure_gives_the_ratio_of_all_its_probes() -> None:
