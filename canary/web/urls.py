@@ -16,7 +16,7 @@ from fivenines_core.model.plain_text import shorten
 MAX_SUMMARY_CHARS = 256
 """A collector refuses a whole batch if the summary of one request is longer."""
 _PATH_SAFE = "/%:@!$&'()*+,;=-._~"
-_SECOND_URL = re.compile(r"(?:\s|^[^?]*[,;])[a-z][a-z0-9+]*://")
+_SECOND_URL = re.compile(r"(?:\s|^[^?=]*[,;])[a-z][a-z0-9+]*://")
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,9 @@ parse_target = lru_cache(maxsize=1024)(split_url)
 def validate_url(url: str) -> str:
     """Return a configured URL. Raises ``ValueError`` with the remedy."""
     if _SECOND_URL.search(url.strip()):
-        raise ValueError("this is more than one URL; write a list, with a dash before each URL")
+        raise ValueError(
+            "this is more than one URL; write a list, with a dash before each URL (in one URL, write a comma as %2C)"
+        )
     parse_target(url)
     return url
 

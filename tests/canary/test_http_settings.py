@@ -75,7 +75,15 @@ def test_what_would_be_misread_is_refused_with_the_remedy(written, remedy):
         short(**{"get": URL} | written)
 
 
-@pytest.mark.parametrize("path", ["a b", "login?next=http://shop.test/a,http://shop.test/b", "web/http://shop.test/"])
+@pytest.mark.parametrize(
+    "path",
+    [
+        "a b",
+        "login?next=http://shop.test/a,http://shop.test/b",
+        "web/http://shop.test/",
+        "w=100,http://shop.test/a.png",
+    ],
+)
 def test_one_url_may_hold_a_space_or_another_url(path):
     assert short(get=URL + path).url == URL + path
 
