@@ -46,6 +46,18 @@ class _IndentingDumper(yaml.SafeDumper):
         return super().represent_scalar(tag, value, '"' if re.search("[\n\x85\u2028\u2029]|^[“„‘]", value) else style)
 
 
+class _PositionLoader(yaml.SafeLoader):
+    """A YAML loader whose aliases have their own position, instead of that of their anchor."""
+
+    def compose_node(self, parent: yaml.Node | None, index: int) -> yaml.Node | None:
+        event = self.peek_event()  # type: ignore[no-untyped-call]
+        node = super().compose_node(parent, index)
+        if isinstance(event, yaml.AliasEvent):
+            marks: tuple[Any, Any] = (event.start_mark, event.end_mark)
+            return yaml.ScalarNode("alias", event.anchor, *marks)
+        return node
+
+
 def add_to_config(text: str, services: Services, notify: Notify, settings: ServiceSettings | None = None) -> str:
     """Return ``text`` with the URLs, settings and new ``notify`` entries added, or raise :class:`NotEditable`."""
     settings = {name: values for name, values in (settings or {}).items() if values}
@@ -149,7 +161,7 @@ def _find_node(node: yaml.Node | None, path: Sequence[str]) -> yaml.Node | None:
 
 def _insert(text: str, path: tuple[str, ...], addition: dict[str, Any] | list[Any]) -> str:
     """Append ``addition`` to the YAML node at ``path``, creating any missing parent keys."""
-    root = yaml.compose(text, Loader=yaml.SafeLoader)
+    root = yaml.compose(text, Loader=_PositionLoader)
     node = _find_node(root, path)
     if node is None and path:
         return _insert(text, path[:-1], {path[-1]: addition})
@@ -160,7 +172,8 @@ def _insert(text: str, path: tuple[str, ...], addition: dict[str, Any] | list[An
     if node is root:
         column, at = (node.start_mark.column if node else 0), len(text)
     elif isinstance(node, yaml.CollectionNode):
-        column, at = node.start_mark.column, _content_end(text, node)
+        column = node.start_mark.column
+        at = _comments_end(text, _content_end(text, node), column)
     else:  # a key without a value
         assert node is not None
         at = node.end_mark.index
@@ -185,6 +198,15 @@ def _content_end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> in
     if isinstance(last, yaml.CollectionNode) and not last.flow_style and last.value:
         return _content_end(text, last.value[-1])
     return len(text[: last.end_mark.index].rstrip())
+
+
+def _comments_end(text: str, at: int, column: int) -> int:
+    """Return the end of the comments below ``at`` that are indented beyond ``column``.
+
+    They belong to the last entry. Below a new one, a setting that is commented out would come back in the wrong place.
+    """
+    comments = re.compile(rf".*(?:\n(?:[ \t\r]*\n)* {{{column + 1},}}#.*)*").match(text, at)
+    return comments.end() if comments else at
 
 
 def _dump(value: dict[str, Any] | list[Any], *, flow: bool = False) -> str:

@@ -5,7 +5,7 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivenines.config.additions import NotEditable, add_to_config
+from fivenines.config.additions import NotEditable, add_sections, add_to_config
 
 URL = "https://shop.example/health"
 HOOK = {"webhook": "http://hook.example/"}
@@ -87,3 +87,11 @@ def test_whatever_is_added_nothing_is_lost(lines: list[str], name: str, ends: bo
     rest = iter(result.splitlines())
     assert all(any(line in new or line.partition(": ")[0] in new for new in rest) for line in text.splitlines())
     assert URL in str(yaml.safe_load(result)["services"])
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+@pytest.mark.parametrize("ending", ["    every: *often  # fast\n", "    # every: 5s\n\n    # within: 1s\n"])
+def test_a_new_service_follows_all_lines_of_the_last_one(ending, newline):
+    before, after = f"x-often: &often 5s\nservices:\n  a:\n    url: http://a/\n{ending}", "\n# who is paged\n"
+    result = add_sections((before + after).replace("\n", newline), {"services": {"b": "http://b/"}})
+    assert result == f"{before}  b: http://b/\n{after}".replace("\n", newline)
