@@ -5,7 +5,14 @@ import re
 from fivenines.importing.documents import Files, Section, local_file
 from fivenines.importing.model import Entry, Settings
 from fivenines.importing.patterns import all_of, any_of, from_go, grouped
-from fivenines.importing.requests import basic_login, http_request, proxy_settings, secret_setting, with_scheme
+from fivenines.importing.requests import (
+    basic_login,
+    http_request,
+    proxy_settings,
+    reconcile_redirects,
+    secret_setting,
+    with_scheme,
+)
 from fivenines.importing.texts import one_or_list, status_setting
 
 MAX_REDIRECTS = 10
@@ -62,7 +69,7 @@ def http_check(entry: Entry, http: Section, target: str, files: Files, hostname:
     if host and url.startswith("https://"):
         tls.setdefault("server_name", re.sub(r":\d+$", "", host))
     family = ip_setting(http, url)
-    return check | tls | ({} if proxy else family)
+    return reconcile_redirects(entry, check) | tls | ({} if proxy else family)
 
 
 def _check_versions(entry: Entry, versions: list[str]) -> None:

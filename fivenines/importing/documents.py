@@ -12,7 +12,7 @@ from fivenines_core.io.encodings import FileError
 from fivenines_core.io.quantities import parse_duration
 from fivenines_core.io.yaml_tree import Node, parse_documents
 
-SOURCE_KEYS = re.compile(r"""(?m)^[ \t{-]*["']?(endpoints|conditions|maintenance|external-endpoints|suites|alerting|sites|modules|job_name|alert|targets)["']?:|^kind: ConfigMap""")  # fmt: skip
+SOURCE_KEYS = re.compile(r"""(?m)^[ \t{-]*["']?(endpoints|conditions|maintenance|external-endpoints|suites|alerting|sites|modules|job_name|alert|targets)["']?:|^kind: (ConfigMap|ScrapeConfig|PodMonitor)""")  # fmt: skip
 """Matches text that may configure one of the tools, even if it is not valid YAML."""
 _TRUE, _FALSE = ("true", "yes", "on", "y"), ("false", "no", "off", "n")
 _OPEN, _CLOSE, _BINARY = "\ue000", "\ue001", "\ue002"

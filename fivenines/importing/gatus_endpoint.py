@@ -8,7 +8,7 @@ from fivenines.importing.documents import Files, Section, local_file
 from fivenines.importing.gatus_expectations import Expectations
 from fivenines.importing.model import Entry, Settings
 from fivenines.importing.patterns import all_of
-from fivenines.importing.requests import bracketed, http_request, proxy_settings, secret_setting
+from fivenines.importing.requests import bracketed, http_request, proxy_settings, reconcile_redirects, secret_setting
 
 DEFAULT_TIMEOUT_SECONDS = 10.0
 DNS_TIMEOUT_SECONDS = 2.0
@@ -31,13 +31,13 @@ def translate_endpoint(entry: Entry, endpoint: Section, files: Files) -> Transla
     """Translate the request and the conditions. Raises ``ValueError`` if no check can stand for them."""
     url, client = endpoint.text("url").strip(), endpoint.section("client")
     kind = "dns" if "dns" in endpoint else _kind(entry, url)
-    expected = Expectations(entry, kind, endpoint.texts("conditions"))
+    expected = Expectations(entry, kind, endpoint.texts("conditions"), endpoint.section("dns").text("query-type"))
     for key in (key for key in _CLIENT_KEYS if key in endpoint):
         endpoint.ignore(key)
         entry.notes.append(f"{key} is outside client, so Gatus ignores it, and so does the import")
     timeout = client.seconds("timeout", DEFAULT_TIMEOUT_SECONDS)
     if kind == "http":
-        check = _http(entry, endpoint, url, files) | expected.settings
+        check = reconcile_redirects(entry, _http(entry, endpoint, url, files) | expected.settings)
         if "min_days" in check and url.startswith("http://"):
             check["expect_url"] = "^https://"
     elif kind == "dns":

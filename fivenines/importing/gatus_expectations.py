@@ -9,22 +9,24 @@ from fivenines.importing.gatus_conditions import Condition, json_path, number, p
 from fivenines.importing.model import Entry, Settings
 from fivenines.importing.patterns import escape, from_glob
 from fivenines.importing.requests import CERTIFICATE_NOTE
-from fivenines.importing.texts import ALL_STATUSES, has_variable, one_or_list, plain_number, status_setting
+from fivenines.importing.texts import ALL_STATUSES, certificate_days, has_variable, one_or_list, status_setting
 
 _RCODES = ("NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED")
 _JOINED = re.compile(r" (&&|\|\|) (?=(?:len\(|has\()?\[[A-Z_]+\])")
-_DAY_MS = 86_400_000
+_COLLECTION = re.compile(r"\[.+\]|\{\".+\}")
+_PLAIN_RECORDS = ("A", "AAAA", "CNAME", "MX", "NS", "PTR", "TXT")
+"""The types for which Gatus' ``[BODY]`` is the value that ends the record."""
 
 
 class Expectations:
     """Collects the settings for an endpoint's conditions, and records each difference on the entry.
 
-    ``kind`` is the URL's scheme, with ``http`` for https too, and ``dns`` for a query.
+    ``kind`` is the URL's scheme, with ``http`` for https too, and ``dns`` for a query of ``record_type``.
     """
 
-    def __init__(self, entry: Entry, kind: str, texts: Sequence[str]) -> None:
+    def __init__(self, entry: Entry, kind: str, texts: Sequence[str], record_type: str) -> None:
         """Translate the conditions ``texts``. Raises ``ValueError`` if no check can stand for them."""
-        self._entry, self._kind = entry, kind
+        self._entry, self._kind, self._record_type = entry, kind, record_type
         self._statuses = set(ALL_STATUSES)
         self._rcodes = list(_RCODES)
         self._lists: dict[str, list[str]] = {}
@@ -42,6 +44,8 @@ class Expectations:
                 entry.changes.append(f"the condition {condition.text} is not imported")
         if self._conditions and all(condition.holds_without_response for condition in self._conditions):
             entry.changes.append("Gatus shows it as up while it is unreachable; here that is a failure")
+        if kind in ("grpc", "grpcs") and not any(condition.placeholder == "BODY" for condition in self._conditions):
+            entry.changes.append("Gatus accepts any health status; here it must be SERVING")
         if not self._statuses or not self._rcodes:
             raise ValueError("no response can meet all its conditions")
 
@@ -100,7 +104,8 @@ class Expectations:
         if number(condition.value) is None:
             self._entry.changes.append(f"Gatus reads {condition.value} as 0 in {condition.text}; the default applies")
             return
-        self._settings["min_days"] = plain_number(whole_number(condition.value) / _DAY_MS)
+        days = certificate_days(whole_number(condition.value) / 1000)
+        self._settings["min_days"] = max(days, self._settings.get("min_days", 0))
         self._entry.notes.append(CERTIFICATE_NOTE)
 
     def _body(self, condition: Condition) -> bool:
@@ -116,7 +121,7 @@ class Expectations:
         if condition.path or condition.function or not condition.is_equality:
             return False
         if self._kind == "dns":
-            return self._record(condition)
+            return self._record_type in _PLAIN_RECORDS and self._record(condition)
         if self._kind in ("tcp", "tls") and condition.operator == "==":
             self.reply_patterns.append(_whole(condition, r"^\s*", r"\s*$"))
             return True
@@ -130,7 +135,7 @@ class Expectations:
             return key == "none"
         pattern = _whole(condition, r'\tIN\t\w+\t(?:\d+ |")?', '"?$')
         self._settings.setdefault("answers", {}).setdefault(key, []).append(pattern)
-        self._entry.notes.append("[BODY] is compared with every record of a DNS answer; Gatus takes the last one")
+        self._entry.changes.append("[BODY] is compared with every record of a DNS answer; Gatus takes the last one")
         return True
 
     def _text(self, condition: Condition) -> bool:
@@ -163,6 +168,10 @@ class Expectations:
         if condition.glob is not None:
             self._add("require", f"{subject} {negation}matches '{from_glob(condition.glob)}'")
             return True
+        if any(_COLLECTION.fullmatch(option) for option in condition.options):
+            self._entry.changes.append(f"{condition.text} now compares a text; Gatus also prints lists and objects")
+        if has_variable(condition.value):
+            self._entry.changes.append(f"{condition.text} now compares a text; for a number, remove the quote marks")
         spellings = [spelling for option in condition.options for spelling in _spellings(option)]
         if condition.function:
             spellings = [spelling for spelling in spellings if spelling.isdigit()]
@@ -235,8 +244,8 @@ def _whole(condition: Condition, start: str, end: str) -> str:
 
 def _spellings(value: str) -> list[str]:
     """Return the JSON values that equal ``value`` for Gatus, which compares them as text."""
-    if re.fullmatch(r"true|false|-?(0|[1-9][0-9]*)(\.[0-9]*[1-9])?", value):
+    if re.fullmatch(r"true|false|\[\]|\{\}|-?(0|[1-9][0-9]*)(\.[0-9]*[1-9])?", value):
         return [value, f'"{value}"']
-    if re.fullmatch(r"[A-Za-z][A-Za-z_]*", value) and value.lower() not in ("null", "true", "false"):
+    if re.fullmatch(r"[A-Za-z][A-Za-z_]*", value) and value.lower() not in ("null", "none", "true", "false"):
         return [value]
     return [json.dumps(value, ensure_ascii=False)]

@@ -1,5 +1,6 @@
 """Decide what to add to ``fivenines.yaml``: the services' names, what is there already, and what they share (pure)."""
 
+import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from itertools import count
@@ -15,6 +16,10 @@ SHARED_KEYS = ("every", "within", "page_after", "follow")
 """The settings that may move to ``defaults``."""
 _TARGET_KEYS = (*METHOD_KEYS, "url", "checks", "")
 _HARMLESS_DEFAULTS = ("objective", "excerpt", "quorum", "remind", "runbook", "owner")
+_CONNECTION_KEYS = ("verify", "ca_file", "proxy", "ip")
+"""The settings of ``defaults`` that change a check's verdict, if the check does not have them."""
+_IMPLIED_KEYS = ("status", "expect_status", "expect", *_CONNECTION_KEYS)
+"""The settings whose absence from an imported check means something."""
 
 Validate = Callable[[Settings], str | None]
 """Returns what is wrong with a configuration, or None."""
@@ -95,16 +100,29 @@ def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> 
         entry.service, entry.present = name, name in services
         claimed.add(name)
         if not entry.present:
+            if inherited := [key for key in _CONNECTION_KEYS if _inherits(entry, key, defaults)]:
+                entry.changes.append(f"it takes {', '.join(inherited)} from the file's defaults, unlike its source")
             yield entry, service
         elif differences := _differences(service, services[name], defaults):
             entry.changes.append(f"the file's service is kept, although it differs in {', '.join(differences)}")
 
 
+def _inherits(entry: Entry, key: str, defaults: Settings) -> bool:
+    """Return True if a connection setting in ``defaults`` applies to one of the entry's checks."""
+    if defaults.get(key, "true") == "true":
+        return False
+    checks = [check for check in entry.checks if key not in check]
+    if key in ("verify", "ca_file"):
+        return any(not re.match("(tcp|icmp|dns|grpc)://", check.get("url", "")) or "tls" in check for check in checks)
+    return bool(checks)
+
+
 def _differences(service: Settings, written: Any, defaults: Settings) -> list[str]:
-    """Return the keys of ``service`` that the file has with another value."""
-    actual = defaults | (written if isinstance(written, dict) else {"url": written})
-    actual = {"get": actual.get("url")} | actual
-    return [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
+    """Return the keys that the file has with another value than ``service`` has or implies."""
+    own = written if isinstance(written, dict) else {"url": written}
+    actual = {"get": own.get("url")} | defaults | own
+    changed = [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
+    return changed + [key for key in _IMPLIED_KEYS if key not in service and own.get(key) not in (None, "200", "true")]
 
 
 def _common_settings(services: list[Settings]) -> Settings:

@@ -12,6 +12,7 @@ DEFAULT_MODULE = "http_2xx"
 DEFAULT_INTERVAL_SECONDS = 60.0
 OPERATOR_INTERVAL_SECONDS = 30.0
 DEFAULT_TIMEOUT_SECONDS = 10.0
+_SCRAPE_RESOURCES = ("ScrapeConfig", "ServiceMonitor", "PodMonitor")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,26 +39,38 @@ def find_targets(nodes: Sequence[Node], files: Files, environ: Mapping[str, str]
         name = "a job"
         try:
             section = Section(node, environ)
-            if has_key(node, "job_name") and any(leaf.text().endswith("/probe") for _, leaf in node.leaves()):
+            if has_key(node, "job_name") and _asks_for_probes(node):
                 name = section.text("job_name")
                 config = settings.get(node.file) or next(iter(settings.values()), node)
                 yield from _job_targets(section, Section(config, environ).section("global"), files, notes)
             elif (kind := node.get("kind")) and kind.value in ("Probe", "VMProbe") and has_key(node, "spec"):
                 name = section.section("metadata").text("name")
                 yield from _probe_targets(section)
+            elif kind and kind.value in _SCRAPE_RESOURCES and _asks_for_probes(node):
+                name = section.section("metadata").text("name")
+                yield from _scrape_resource_targets(name, section.section("spec"))
             elif any(has_key(child, "url") for child in children(node.get("serviceMonitor") or node, "targets")):
                 yield from _helm_targets(section.section("serviceMonitor"))
         except ValueError as error:
             yield Target(name, node, problem=str(error))
 
 
+def _asks_for_probes(node: Node) -> bool:
+    return any(leaf.text().endswith("/probe") for _, leaf in node.leaves())
+
+
+def _parameter_labels(job: Section) -> Labels:
+    """Return the first value of each query parameter. A Probe lists them; the others have a mapping."""
+    if (node := job.node.get("params")) and isinstance(node.value, list):
+        parameters = {each.text("name"): each.texts("values") for each in job.sections("params")}
+    else:
+        parameters = {key: job.section("params").texts(key) for key in job.section("params").node.mapping()}
+    return {f"__param_{key}": values[0] for key, values in parameters.items() if values}
+
+
 def _job_targets(job: Section, defaults: Section, files: Files, notes: list[str]) -> Iterator[Target]:
-    name, parameters = job.text("job_name"), job.section("params")
-    base = {
-        "job": name,
-        "__metrics_path__": job.text("metrics_path", "/metrics"),
-        **{f"__param_{key}": values[0] for key in parameters.node.mapping() if (values := parameters.texts(key))},
-    }
+    name = job.text("job_name")
+    base = {"job": name, "__metrics_path__": job.text("metrics_path", "/metrics"), **_parameter_labels(job)}
     interval = job.seconds("scrape_interval") or defaults.seconds("scrape_interval", DEFAULT_INTERVAL_SECONDS)
     timeout = job.seconds("scrape_timeout") or defaults.seconds("scrape_timeout", DEFAULT_TIMEOUT_SECONDS)
     template = Target(name, job.node, interval_seconds=interval, timeout_seconds=timeout)
@@ -118,6 +131,7 @@ def _probe_targets(resource: Section) -> Iterator[Target]:
             "job": spec.text("jobName") or f"probe/{namespace}/{name}",
             "namespace": namespace,
             **static.pairs("labels"),
+            **_parameter_labels(spec),
             "__param_module": spec.text("module", DEFAULT_MODULE),
             "__param_target": node.text(),
             "instance": node.text(),
@@ -125,6 +139,27 @@ def _probe_targets(resource: Section) -> Iterator[Target]:
         }
         if (final := relabel(labels, static.sections("relabelingConfigs"))) is not None:
             yield from _relabelled(spec, replace(template, node=node), final, spec.sections("metricRelabelings"))
+
+
+def _scrape_resource_targets(name: str, spec: Section) -> Iterator[Target]:
+    """Yield the targets of a ScrapeConfig, or those that the endpoints of a monitor pass as parameters."""
+    for job in (*spec.sections("endpoints"), *spec.sections("podMetricsEndpoints")) or (spec,):
+        if not _asks_for_probes(job.node):
+            continue
+        template = _operator_target(name, job)
+        base = {"job": name, "__metrics_path__": job.text("path") or job.text("metricsPath"), **_parameter_labels(job)}
+        found = [
+            (node, group.pairs("labels") | {"__address__": node.text()})
+            for group in job.sections("staticConfigs")
+            for node in children(group.node, "targets")
+        ]
+        if not found and "__param_target" in base:
+            found = [(job.node, {"__address__": name, "instance": base["__param_target"]})]
+        if not found or any(key.endswith("SDConfigs") for key in job.node.mapping()):
+            yield replace(template, problem="its targets are discovered, so only a running cluster can list them")
+        for node, labels in found:
+            if final := relabel(base | labels, job.sections("relabelings")):
+                yield from _relabelled(job, replace(template, node=node), final, job.sections("metricRelabelings"))
 
 
 def _helm_targets(monitor: Section) -> Iterator[Target]:
@@ -145,7 +180,7 @@ def _helm_targets(monitor: Section) -> Iterator[Target]:
 
 
 def _operator_target(name: str, spec: Section) -> Target:
-    interval = spec.seconds("interval", OPERATOR_INTERVAL_SECONDS)
+    interval = spec.seconds("scrapeInterval") or spec.seconds("interval", OPERATOR_INTERVAL_SECONDS)
     timeout = spec.seconds("scrapeTimeout", DEFAULT_TIMEOUT_SECONDS)
     return Target(name, spec.node, interval_seconds=interval, timeout_seconds=timeout)
 

@@ -11,17 +11,19 @@ from fivenines.importing.documents import Section, has_key, origin
 from fivenines.importing.model import Entry
 from fivenines.importing.patterns import from_go
 from fivenines.importing.relabeling import Labels
-from fivenines.importing.texts import duration_text, plain_number
+from fivenines.importing.texts import certificate_days, duration_text
 from fivenines_core.io.yaml_tree import Node
 
 Meaning = Literal["down", "up", "certificate", "slow"]
 _SELECTOR = re.compile(r"""\{((?:[^{}"']|"(?:\\.|[^"\\])*"|'[^']*')*)\}""")
 _MATCHER = re.compile(r"""(\w+)\s*(=~|!~|!=|=)\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)')""")
 _PRODUCT = r"\d[\d.]*(?:\*\d[\d.]*)*"
+_LEFT, _UNIT = "probe_ssl_earliest_cert_expiry-time", r"(?:/\d[\d.]*)*"
+_UNEXPIRED = rf"{_LEFT}{_UNIT}>=?0"
 _SHAPES: tuple[tuple[Meaning, str], ...] = (
     ("down", r"probe_success(?:==0|<1|!=1)(?:andup==1)?"),
     ("up", r"probe_success(?:==1|>0|!=0)"),
-    ("certificate", rf"probe_ssl_earliest_cert_expiry-time(?P<unit>(?:/\d[\d.]*)*)<=?(?P<limit>{_PRODUCT})"),
+    ("certificate", rf"(?:{_UNEXPIRED}and)?{_LEFT}(?P<unit>{_UNIT})<=?(?P<limit>{_PRODUCT})(?:and{_UNEXPIRED})?"),
     ("slow", rf"(?:avg_over_time)?probe_(?:http_|icmp_)?duration_seconds(?:\[\w+\])?>=?(?P<limit>{_PRODUCT})"),
 )
 """The expressions that are understood, without their selectors, spaces and parentheses."""
@@ -53,14 +55,15 @@ def read_rules(nodes: Iterable[Node], notes: list[str]) -> list[Rule]:
             rules.append(rule)
         else:
             notes.append(f"{origin(node)}: the alert {node.mapping()['alert'].value} is not imported")
-    return rules
+    outages = {rule.matchers for rule in rules if rule.meaning == "down"}
+    return [rule for rule in rules if rule.meaning != "up" or rule.matchers not in outages]  # not recovery notices
 
 
 def _parse(rule: Section) -> Rule | None:
     expression = rule.text("expr")
     bare = re.sub(r"[\s()]", "", _SELECTOR.sub("", expression))
-    selector = _SELECTOR.search(expression)
-    matchers = tuple(_matcher(*parts) for parts in _MATCHER.findall(selector[1] if selector else ""))
+    selectors = ",".join(_SELECTOR.findall(expression))
+    matchers = tuple(_matcher(*parts) for parts in _MATCHER.findall(selectors))
     for meaning, shape in _SHAPES:
         if match := re.fullmatch(shape, bare):
             factors = re.findall(r"[\d.]+", "*".join(match.groups()))
@@ -87,5 +90,5 @@ def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout:
         entry.notes.append("no imported alert rule covers it, so page_after has its default")
     if (slow := limits("slow")) and 0 < min(slow) < timeout:
         entry.settings["slow"] = duration_text(min(slow))
-    if has_tls and (expiry := limits("certificate")):
-        entry.checks[0]["min_days"] = plain_number(max(expiry) / 86_400)
+    if has_tls and any(expiry := limits("certificate")):  # an alert on an expired one leaves the default
+        entry.checks[0]["min_days"] = certificate_days(max(expiry))

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from urllib.parse import unquote
 
-from fivenines.importing.model import Secret, Settings
+from fivenines.importing.model import Entry, Secret, Settings
 from fivenines.importing.texts import has_variable
 from fivenines_core.model.masking import SECRET_NAME
 
@@ -32,6 +32,15 @@ def http_request(service: str, method: str, url: str, headers: Mapping[str, str]
     if (login := _USER_INFO.search(url)) and "authorization" not in map(str.lower, headers):
         check |= basic_login(service, unquote(login[1]), unquote(login[2] or ""))
     return check | ({"body": body} if body else {})
+
+
+def reconcile_redirects(entry: Entry, check: Settings) -> Settings:
+    """Return ``check`` with ``follow`` off if it expects only redirects, which it would otherwise never see."""
+    statuses = check["status"] if isinstance(check["status"], list) else [check["status"]]
+    if not check["follow"] or not all(re.fullmatch(r"3..(-3..)?", str(status)) for status in statuses):
+        return check
+    entry.changes.append("its source follows the redirect that it expects; here the redirect is not followed")
+    return check | {"follow": False}
 
 
 def basic_login(service: str, username: str, password: str) -> Settings:

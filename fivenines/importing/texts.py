@@ -47,6 +47,11 @@ def plain_number(number: float) -> float:
     return int(number) if number == int(number) else round(number, 3)
 
 
+def certificate_days(seconds: float) -> float:
+    """Return ``min_days`` for a limit. It is never 0, which would ignore even an expired certificate."""
+    return plain_number(max(seconds / 86_400, 0.001))
+
+
 def status_setting(codes: Collection[int]) -> Any:
     """Return the shortest value of ``status`` that accepts exactly ``codes``."""
     if set(codes) >= set(ALL_STATUSES):

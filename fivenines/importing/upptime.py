@@ -7,7 +7,7 @@ from itertools import islice, pairwise
 
 from fivenines.importing.documents import Section, children, has_key, map_texts, origin
 from fivenines.importing.model import Entry, Findings, Settings
-from fivenines.importing.requests import CERTIFICATE_NOTE, bracketed, http_request, with_scheme
+from fivenines.importing.requests import CERTIFICATE_NOTE, bracketed, http_request, reconcile_redirects, with_scheme
 from fivenines.importing.texts import duration_text, service_name, status_setting
 from fivenines_core.io.yaml_tree import Node
 
@@ -94,14 +94,15 @@ def _site(entry: Entry, site: Section) -> None:
         entry.notes.append(CERTIFICATE_NOTE)
     elif kind == "tcp-ping":
         target = f"icmp://{host}" if hosted else f"tcp://{host}:{site.text('port', '80')}"
-        family = {} if host.startswith("[") else {"ip": 6 if site.flag("ipv6") else 4}
-        entry.checks, timeout = [{"url": target, **family}], TCP_TIMEOUT_SECONDS
+        entry.checks, timeout = [{"url": target}], TCP_TIMEOUT_SECONDS
     elif kind == "ws":
         raise ValueError("fivenines has no WebSocket check; a command under run can do it")
     else:
         if kind != "http":
             entry.changes.append(f"Upptime has no check: {kind}, and sends an HTTP request; so does the import")
         entry.checks = [_http(entry, site, url, hosted=hosted)]
+    if (hosted or kind == "tcp-ping") and not host.startswith("["):  # the other checks ignore ipv6
+        entry.checks[0]["ip"] = 6 if site.flag("ipv6") else 4
     if kind in ("ssl", "tcp-ping"):
         site.ignore("method", "expectedStatusCodes")
     if 0 < (limit := site.number("maxResponseTime") / 1000) < timeout:
@@ -140,4 +141,5 @@ def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
     ):
         if text := site.text(key):
             check[setting] = text
-    return check
+            entry.notes.append("its text is looked for in the body only; Upptime also searches the headers")
+    return reconcile_redirects(entry, check)

@@ -157,3 +157,57 @@ def test_probe_resources_and_helm_values():
 def test_go_patterns_keep_their_meaning(pattern, matching, other):
     translated = re.compile(from_go(pattern, multiline_text=True))
     assert (bool(translated.search(matching)), bool(translated.search(other))) == (True, False)
+
+
+LEFT = "(probe_ssl_earliest_cert_expiry - time())"
+
+
+@pytest.mark.parametrize(
+    ("expressions", "days"),
+    [([f"{LEFT} <= 0"], None), ([f"{LEFT} < 0", f"{LEFT} / 86400 < 9 and {LEFT} > 0"], 9), ([f"{LEFT} >= 0 and {LEFT} < 3 * 86400"], 3)],
+)  # fmt: skip
+def test_an_alert_on_expired_certificates_does_not_turn_the_warning_off(expressions, days):
+    rules = [{"alert": "Expiry", "expr": expression} for expression in expressions]
+    with_jobs(job("http_2xx", "https://a.example"), rule_files=["r.yml"], files={"r.yml": {"rules": rules}})
+    assert services()["a.example"].get("min_days") == days
+
+
+def test_a_notice_of_recovery_does_not_mean_that_probes_must_fail():
+    rules = [{"alert": "Down", "expr": "probe_success == 0"}, {"alert": "Back", "expr": "probe_success == 1"}]
+    report = with_jobs(job("ping", "a.example"), rule_files=["r.yml"], files={"r.yml": {"rules": rules}})
+    assert statuses(report) == {"a.example": "same"}
+
+
+def test_the_other_resources_of_the_operator():
+    report = imported({"blackbox.yml": MODULES, "all.yaml": """
+        kind: ScrapeConfig
+        metadata: {name: lan}
+        spec:
+          metricsPath: /probe
+          scrapeInterval: 2m
+          params: {module: [ping]}
+          staticConfigs: [{targets: [a.example]}]
+          relabelings: [{sourceLabels: [__address__], targetLabel: __param_target}]
+        ---
+        kind: ServiceMonitor
+        metadata: {name: blackbox}
+        spec:
+          endpoints:
+            - {path: /metrics}
+            - {path: /probe, params: {module: [http_2xx], target: ["https://b.example"]}}
+            - {path: /probe, params: {module: [http_2xx]}}
+        ---
+        kind: Probe
+        metadata: {name: origin}
+        spec:
+          params: [{name: hostname, values: [shop.example]}]
+          targets: {staticConfig: {static: [c.example]}}
+        """})  # fmt: skip
+    assert statuses(report) == {
+        "a.example": "same",
+        "b.example": "same",
+        "job blackbox": "left out",
+        "c.example": "same",
+    }
+    ping, _, origin = services().values()
+    assert (ping["url"], ping["every"], origin["headers"]) == ("icmp://a.example", "2m", {"Host": "shop.example"})

@@ -188,3 +188,33 @@ def test_upptime(monkeypatch):
     assert order.url.endswith("?$filter=1")
     assert order.headers == {"Authorization": "Bearer abcd", "Content-Type": "application/x-www-form-urlencoded"}
     assert (database.kind, database.port, certificate.kind, certificate.min_days) == ("tcp", 5432, "tls", 7)
+
+
+def test_upptime_on_globalping_keeps_its_ip_version():
+    imported({"u.yml": {"sites": [{"name": "a", "url": "a.example", "type": "globalping", "ipv6": True}]}})
+    assert services()["a"]["ip"] == 6
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "endpoints: [{name: a, url: 'http://a.example', conditions: ['[STATUS] == any(301, 308)']}]",
+        "sites: [{name: a, url: 'http://a.example', expectedStatusCodes: [301]}]",
+        "modules: {http_2xx: {prober: http, http: {valid_status_codes: [301, 302, 303]}}}\nserviceMonitor: {targets: [{url: a.example}]}",
+    ],
+)
+def test_a_check_that_follows_the_redirect_it_expects_is_reported(source):
+    (check,) = imported({"source.yml": source})["checks"]
+    assert (check["status"], "not followed" in reasons(check)) == ("changed", True)
+    assert not load(None).canary.checks[0].follow
+
+
+def test_what_the_file_does_to_a_check_is_reported():
+    write({"fivenines.yaml": """
+        defaults: {verify: false, every: 1m, within: 10s, follow: true}
+        services: {lax: {get: "https://lax.example/", status: any}}
+        """})  # fmt: skip
+    port = endpoint("port", url="tcp://a.example:22", conditions=["[CONNECTED] == true"])
+    report = imported(gatus(endpoint("lax"), endpoint("strict"), endpoint("own", client={"insecure": True}), port))
+    assert statuses(report) == {"lax": "changed", "strict": "changed", "own": "same", "port": "same"}
+    assert ("status" in reasons(report["checks"][0]), "verify" in reasons(report["checks"][1])) == (True, True)

@@ -22,6 +22,14 @@ def one(*conditions, alerting=None, **keys):
     return check
 
 
+def query(record_type, condition):
+    return {
+        "url": "ns.example",
+        "dns": {"query-name": "a.example", "query-type": record_type},
+        "conditions": [condition],
+    }
+
+
 def accepts(response):
     (check,) = load(None).canary.checks
     trace = Trace()
@@ -56,6 +64,8 @@ def accepts(response):
         ("[BODY][0].a/b == any(x, y)", [[{"a/b": "y"}]], [[{"a/b": "z"}], []]),
         ("[BODY].v == pat(1.*)", [{"v": "1.4"}], [{"v": "114"}]),
         ("[BODY].v == pat(Couldn't *)", [{"v": "Couldn't go"}], [{"v": "Couldn't"}]),
+        ("[BODY].errors == []", [{"errors": []}], [{"errors": [1]}]),
+        ("[BODY].fault == None", [{"fault": "None"}], [{"fault": None}]),
         ("has([BODY].id) == true", [{"id": 0}], [{"id": None}, {}]),
         ("len([BODY].items) >= 2", [{"items": [1, 2]}], [{"items": [1]}]),
         ("len([BODY]) > 0", ["text", [1]], ["", []]),
@@ -75,6 +85,8 @@ def test_a_condition_accepts_what_gatus_accepts(condition, healthy, broken):
         ([OK, '[BODY] != ""'], "quote marks", "text", ""),
         ([OK, "[BODY].lag < 0.5"], "fraction", {"lag": 0.4}, {"lag": 0.6}),
         ([OK, "[BODY].state != down"], "missing", {"state": "up"}, {}),
+        ([OK, "[BODY].v == ${V:-a}"], "for a number", {"v": "a"}, {"v": "b"}),
+        ([OK, "[BODY].tags == [a b]"], "lists and objects", {"tags": "[a b]"}, {"tags": []}),
         ([OK, "[CERTIFICATE_EXPIRATION] > 7d"], "reads 7d as 0", 200, 500),
         ([OK, "[DOMAIN_EXPIRATION] > 720h"], "[DOMAIN_EXPIRATION] > 720h is not imported", 200, 500),
         ([OK, "[STATUS]==200"], "is not imported", 200, 500),
@@ -93,6 +105,9 @@ def test_a_mistake_or_difference_is_reported(conditions, reason, healthy, broken
         ({"client": {"dns-resolver": "tcp://127.0.0.1:53"}}, "changed", "client.dns-resolver"),
         ({"interval": "${UNSET_INTERVAL}"}, "changed", "UNSET_INTERVAL"),
         ({"maintenance-windows": [{"start": "23:00", "duration": "1h"}]}, "changed", "fivenines maintenance"),
+        ({"url": "grpc://a.example:80", "conditions": ["[CONNECTED] == true"]}, "changed", "SERVING"),
+        (query("A", "[BODY] == 192.0.2.1"), "changed", "every record"),
+        (query("SRV", "[BODY] == a.example.:80"), "changed", "is not imported"),
         ({"enabled": False}, "left out", "disabled"),
         ({"conditions": ["[STATUS] == pat([9-0])"]}, "left out", "invalid pattern"),
         ({"url": "wss://a.example"}, "left out", "wss://"),
@@ -104,6 +119,18 @@ def test_a_mistake_or_difference_is_reported(conditions, reason, healthy, broken
 def test_nothing_is_dropped_silently(keys, status, reason):
     check = one(**keys)
     assert (check["status"], reason in reasons(check)) == (status, True)
+
+
+@pytest.mark.parametrize(("empty", "full"), [([], [1]), ({}, {"a": 1})])
+def test_a_field_that_must_not_be_empty(empty, full):
+    assert one("has([BODY].nodes) == true", f"[BODY].nodes != {empty}")["status"] == "same"
+    assert (accepts({"nodes": full}), accepts({"nodes": empty})) == (True, False)
+
+
+@pytest.mark.parametrize(("limits", "days"), [(["0"], 0.001), (["48"], 0.001), (["240h", "48h"], 10)])
+def test_a_certificate_condition_is_neither_turned_off_nor_weakened(limits, days):
+    one(*(f"[CERTIFICATE_EXPIRATION] > {limit}" for limit in limits), client={"insecure": True})
+    assert load(None).canary.checks[0].min_days == days
 
 
 def test_client_settings_outside_client_are_ignored_as_in_gatus():
@@ -121,7 +148,10 @@ def test_client_settings_outside_client_are_ignored_as_in_gatus():
         ({"url": "tls://a.example:993", "client": {"insecure": True}}, {"verify": False}),
         ({"url": "tls://a.example:993", "body": "NOOP\r\n"}, {"tls": True, "send": "NOOP\r\n"}),
         ({"url": "ssh://a.example"}, {"url": "tcp://a.example:22"}),
-        ({"url": "grpcs://a.example:443"}, {"url": "grpcs://a.example:443"}),
+        (
+            {"url": "grpcs://a.example:443", "conditions": ["[BODY].status == SERVING"]},
+            {"url": "grpcs://a.example:443"},
+        ),
         (
             {"url": "ns.example", "dns": {"query-name": "a.example.", "query-type": "MX"}},
             {"url": "dns://a.example", "type": "MX", "server": "ns.example", "within": "2s"},
