@@ -143,7 +143,7 @@ def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:
         return f"{_describe_pattern(context['pattern'])}, not {given}"
     if shape.is_ratio and kind.startswith(("float", "less", "greater")):
         return f"write a share between 0 and 1, such as 0.999 or 99.9 %, not {given}"
-    is_duration = shape.per_second or str(error["loc"][-1]).endswith("_seconds")
+    is_duration = shape.per_second or any(str(key).endswith("_seconds") for key in error["loc"][-1:])
     if is_duration and kind.startswith("float"):
         return f"write a number, or a duration such as 500ms, 3s or 1h 30m, not {given}"
     template = _MESSAGES.get(kind) or _MESSAGES.get(kind.partition("_")[0])
