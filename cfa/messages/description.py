@@ -19,7 +19,7 @@ _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Description:
-    """What there is to say about an open incident.
+    """The wording of an open incident.
 
     ``subject`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
     relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``

@@ -1,4 +1,4 @@
-"""What fivenines has recorded, as pandas data frames (shell). See ``docs/guide/trends.md``.
+"""Read recorded counts and incidents as pandas data frames (shell). See ``docs/guide/trends.md``.
 
 >>> from fivenines import analysis
 >>> data = analysis.from_files(".fivenines")  # doctest: +SKIP

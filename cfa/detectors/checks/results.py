@@ -24,7 +24,7 @@ class CheckResults(msgspec.Struct, array_like=True):
 
 
 class StillHealthy(NamedTuple):
-    """What has succeeded, and never failed, since an alert began.
+    """The parts of a service that have only succeeded since an alert began.
 
     ``checks`` have no failing address. ``addresses`` belong to the failing checks. ``locations`` reach the failing
     targets.
