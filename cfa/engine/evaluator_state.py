@@ -89,9 +89,9 @@ class EvaluatorState:
             (self.counters, self.slow) if self.slow else (self.counters,)
         )
         self.stalled_archive = StalledArchiveDetector(config.region, config.durability)
-        self.refused_canaries = RejectedCanariesDetector(config.region)
-        self.expiring_certificates = CertificateExpiryDetector(config.region)
-        self.stale_replicas = StaleReplicaDetector(config.region)
+        self.refused_canaries = RejectedCanariesDetector(config.region, config.inventory)
+        self.expiring_certificates = CertificateExpiryDetector(config.region, config.inventory)
+        self.stale_replicas = StaleReplicaDetector(config.region, config.inventory)
         self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
         """The simple detectors, in the order in which they are evaluated."""
         self.rule_incidents = OpenIncidents()

@@ -5,6 +5,7 @@ import itertools
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
+from fivenines.config import parse
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, Unobserved
 
@@ -74,3 +75,11 @@ def test_a_list_of_tables_is_no_sign_that_the_canaries_table_is_there() -> None:
     opened = [event.event for at in range(15) for event in told(judgement, at, refused=("carts",))]
     assert opened == ["opened"]
     assert told(judgement, 15, good=("carts",), operation=OperationClass.CONTROL) == []
+
+
+def test_the_ticket_of_a_rare_check_stays_open_between_its_probes() -> None:
+    config = parse("services: {carts: {url: 'http://carts.example/', every: 10m}}", "fivenines.yaml").cfa
+    evaluator, events = Evaluator(config), []
+    for at in range(0, 1_300, 10):
+        events += told(evaluator, at, refused=() if at % 600 else ("carts",), good=("users",))
+    assert [event.event for event in events] == ["opened"]

@@ -10,6 +10,7 @@ import msgspec
 
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from fivenines_core.model.inventory import Inventory
 
 
 class EndpointWarning(msgspec.Struct):
@@ -28,7 +29,7 @@ class EndpointTicketDetector(Generic[T]):
     A subclass fills ``warnings``, implements :meth:`_details` and sets the class attributes. ``key`` identifies the
     detector. ``reason`` and ``over`` are the reason codes for opening and for closing the ticket, and ``kind`` is the
     warning's class. A warning counts once it has lasted ``settle_seconds``, and expires after ``forget_seconds``
-    without an update.
+    without an update, or after three intervals of its check if that is longer.
     """
 
     key: ClassVar[str]
@@ -38,8 +39,14 @@ class EndpointTicketDetector(Generic[T]):
     forget_seconds: ClassVar[float]
     kind: ClassVar[type[EndpointWarning]]
 
-    def __init__(self, region: str) -> None:
+    def __init__(self, region: str, inventory: Inventory) -> None:
         self._region = region
+        self._lifetimes = {
+            check.id: 3 * check.interval_seconds
+            for service in inventory.services.values()
+            for check in service.checks.values()
+            if 3 * check.interval_seconds > self.forget_seconds
+        }
         self.warnings: dict[str, T] = {}
         self.dismissed: set[str] = set()
         """The endpoints that an operator resolved by hand, which are ignored until they recover."""
@@ -51,7 +58,9 @@ class EndpointTicketDetector(Generic[T]):
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
         """Return a detection if the ticket should open, change or close; ``old`` is the open incident."""
         self.warnings = {
-            name: warning for name, warning in self.warnings.items() if at - warning.at < self.forget_seconds
+            name: warning
+            for name, warning in self.warnings.items()
+            if at - warning.at < self._lifetimes.get(name, self.forget_seconds)
         }
         active = {
             name: warning
