@@ -8,13 +8,13 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 import uvloop
 
 from canary.kinds.command import quote_end
 from canary.protocols import process_group
+from cfa.incidents.incident import FailureExample
 from cfa.messages.description import response_facts
 from cfa.messages.message import MAX_QUOTE_WORDS
 from fivenines_core.wire.own_faults import OWN_FAULTS, STILL_RUNNING
@@ -103,7 +103,7 @@ def test_a_failure_has_the_exit_status_and_the_output(run, detail, response):
 
 def test_a_page_quotes_the_end_of_the_output():
     trace = probe_check(check_with(run="seq 1000; echo 1 test failed; false"))
-    failure = SimpleNamespace(reason=reason(trace), detail=None, redirected_to=None, body=quoted(trace))
+    failure = FailureExample(at=0, host="", reason=reason(trace), endpoint="", operation="check", body=quoted(trace))
     (fact,) = response_facts(failure)
     assert fact.text.endswith("1000 1 test failed")
     assert len(fact.text.split()) <= MAX_QUOTE_WORDS
