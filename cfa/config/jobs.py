@@ -14,7 +14,7 @@ Cron = Annotated[str, AfterValidator(validate_cron)]
 
 
 class JobSettings(Frozen):
-    """When a job must ping, and the token that identifies it."""
+    """The schedule of a job's pings, and the token that identifies it."""
 
     every_seconds: float | None = Field(None, gt=0, description="The time from one successful ping to the next.")
     cron: Cron | None = Field(None, description="The job's schedule as a cron expression, instead of every_seconds.")
