@@ -19,7 +19,8 @@ class MonitoredCheck:
 
     Each canary host probes each of its ``address_count`` configured addresses once per ``interval_seconds``. A check
     without configured addresses counts as one, however many its host name resolves to. ``request`` describes it
-    without secrets, as its failures do: ``POST https://shop.example/orders``.
+    without secrets, as its failures do: ``POST https://shop.example/orders``. ``locations`` are those that its
+    ``from`` names, whether they exist or not; empty means all.
     """
 
     id: str
@@ -27,6 +28,7 @@ class MonitoredCheck:
     timeout_seconds: float
     address_count: int = 1
     request: str = ""
+    locations: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,7 +69,9 @@ class Inventory:
     """All monitored services by name, the locations that probe them, and the reminder interval for other pages.
 
     ``time_zone`` is the IANA name of the zone in which people read times. ``expects_results`` is false if only jobs
-    are monitored, so that no canary runs and the collector has nothing to report.
+    are monitored, so that no canary runs and the collector has nothing to report. ``joined`` are those of
+    ``locations`` whose canaries get their checks from the centre. ``digests`` has the digest of each location's
+    assignment, which its canaries report back once they run it.
     """
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
@@ -75,6 +79,12 @@ class Inventory:
     locations: tuple[str, ...] = ()
     time_zone: str = "UTC"
     expects_results: bool = True
+    joined: tuple[str, ...] = ()
+    digests: Mapping[str, str] = field(default_factory=dict)
+
+    def locations_of(self, check: MonitoredCheck) -> tuple[str, ...]:
+        """Return the existing locations that are to run a check."""
+        return tuple(name for name in self.locations if not check.locations or name in check.locations)
 
     def title_of(self, name: str) -> str:
         """Return the title of a service, or its name if it has none."""

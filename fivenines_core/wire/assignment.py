@@ -1,0 +1,47 @@
+"""The messages between a joined canary and the centre's gateway (pure).
+
+Every request carries the secret of the location's token as a bearer token. The gateway serves only these routes:
+
+* ``GET /v1/assignment?digest=DIGEST&wait=SECONDS`` → :class:`AssignmentUpdate`. It waits up to ``wait`` seconds for an
+  assignment with another digest.
+* ``POST /v1/batches`` and the confirmation requests, as a collector does, but only for the token's location.
+
+Errors are ``{"error": code, "detail": text}``. Readers ignore unknown fields, so that versions can be mixed.
+"""
+
+from typing import Any
+
+import msgspec
+
+ASSIGNMENT_PATH = "/v1/assignment"
+
+
+class Assignment(msgspec.Struct, frozen=True, kw_only=True):
+    """A location's share of the inventory. It names secrets and never holds them.
+
+    ``settings`` is opaque to the gateway. ``digest`` changes whenever they do.
+    """
+
+    location: str
+    digest: str
+    settings: dict[str, Any]
+
+
+class GatewayAddress(msgspec.Struct, frozen=True):
+    """A gateway's URL, and the pin of its certificate (:mod:`fivenines_core.model.join_token`)."""
+
+    url: str
+    pin: str
+
+
+class AssignmentUpdate(msgspec.Struct, frozen=True, kw_only=True):
+    """The response to a request for the assignment, which is None if the canary already has it.
+
+    ``now`` is the centre's UTC time, and ``waited_seconds`` is how long the request was held; together they give the
+    canary its clock offset. ``other_gateways`` also accept this token, such as that of a pair's second machine.
+    """
+
+    assignment: Assignment | None
+    now: float
+    waited_seconds: float = 0.0
+    other_gateways: tuple[GatewayAddress, ...] = ()
