@@ -1,14 +1,13 @@
-"""Options and helpers shared by the commands: loading the configuration, printing JSON, exiting on errors (shell)."""
+"""Options and helpers shared by the commands: loading and checking the configuration (shell)."""
 
-import json
-import sys
 from collections.abc import Iterable
 from contextvars import ContextVar
 from pathlib import Path
-from typing import Annotated, Any, NoReturn
+from typing import Annotated
 
 import typer
 
+from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
@@ -16,13 +15,14 @@ from fivenines.embedded.config_files import check_problems
 from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
 from fivenines_core.io.validation_errors import format_error_list
 
+__all__ = ["FINDING", "USAGE", "JsonOption", "fail", "first_cause", "print_json"]  # imported from here by most commands
+
 ConfigOption = Annotated[
     Path | None,
     typer.Option(
         "--config", "-c", help="The configuration file. Default: ./fivenines.yaml if it exists, else built-in defaults."
     ),
 ]
-JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON.")]
 StateDirOption = Annotated[
     Path | None,
     typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
@@ -31,8 +31,6 @@ QuietOption = Annotated[
     bool, typer.Option("--quiet", help="Print only progress and incident changes, without the live table.")
 ]
 
-FINDING, USAGE = 1, 2
-"""Exit statuses: the command ran and found a problem (1), or it could not run as given (2)."""
 REGION: ContextVar[str | None] = ContextVar("region", default=None)
 """The ``--region`` option of the current command."""
 
@@ -46,12 +44,6 @@ RegionOption = Annotated[
     str | None, typer.Option("--region", callback=_choose_region, help="Use this region (one of cluster.regions).")
 ]
 """A command only needs to declare this option; :func:`load_effective_config` applies it."""
-
-
-def fail(message: str, status: int = USAGE) -> NoReturn:
-    """Print ``message`` on standard error and exit with ``status``."""
-    typer.echo(message, err=True)
-    raise typer.Exit(status)
 
 
 def load_config_or_exit(path: Path | None, state_dir: Path | None = None, purpose: Purpose = FOR_COMMANDS) -> Config:
@@ -75,13 +67,6 @@ def require_runnable_checks(config: Config) -> None:
         fail(problems)
 
 
-def first_cause(error: BaseException) -> BaseException:
-    """Return the first error inside nested exception groups, which is the one to report."""
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return error
-
-
 def load_effective_config(path: Path | None) -> Config:
     """Load the configuration, with the values that ``fivenines up`` filled in if it ran with the same settings."""
     return next(iter(load_region_configs(path).values()))
@@ -97,8 +82,3 @@ def load_region_configs(path: Path | None) -> dict[str, Config]:
     if is_witness(configs[selected]):
         fail(f"{selected} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
     return {selected: read_resolved(configs[selected])}
-
-
-def print_json(value: Any) -> None:
-    """Print ``value`` as JSON on standard output."""
-    sys.stdout.write(json.dumps(value, indent=2, default=str) + "\n")

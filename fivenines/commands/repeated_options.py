@@ -6,7 +6,7 @@ from typing import Any
 import typer
 from typer.core import TyperCommand, TyperGroup, TyperOption
 
-from fivenines.commands.options import fail
+from fivenines.commands.output import fail
 
 
 class NoRepeatedOptionsGroup(TyperGroup):

@@ -1,0 +1,30 @@
+"""How commands print JSON and exit on errors, for those that need no configuration too (shell)."""
+
+import json
+import sys
+from typing import Annotated, Any, NoReturn
+
+import typer
+
+JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON.")]
+
+FINDING, USAGE = 1, 2
+"""Exit statuses: the command ran and found a problem (1), or it could not run as given (2)."""
+
+
+def fail(message: str, status: int = USAGE) -> NoReturn:
+    """Print ``message`` on standard error and exit with ``status``."""
+    typer.echo(message, err=True)
+    raise typer.Exit(status)
+
+
+def first_cause(error: BaseException) -> BaseException:
+    """Return the first error inside nested exception groups, which is the one to report."""
+    while isinstance(error, BaseExceptionGroup):
+        error = error.exceptions[0]
+    return error
+
+
+def print_json(value: Any) -> None:
+    """Print ``value`` as JSON on standard output."""
+    sys.stdout.write(json.dumps(value, indent=2, default=str) + "\n")
