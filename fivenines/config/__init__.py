@@ -6,11 +6,12 @@ names the file, the line, the key and the valid values. The section ``cfa`` conf
 """
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
+from pydantic.json_schema import SkipJsonSchema
 
 from canary.kinds.registry import CanarySection
 from cfa.config import CfaConfig
@@ -91,6 +92,8 @@ class Config(Watched):
     console: ConsoleConfig = ConsoleConfig()
     grafana: GrafanaConfig = GrafanaConfig()
     traffic: TrafficConfig = TrafficConfig()
+    joined_locations: SkipJsonSchema[tuple[str, ...]] = ()
+    """The locations that `fivenines locations add` has registered. Users do not write it."""
 
     _origin: Origin = PrivateAttr(Origin())
 
@@ -101,9 +104,13 @@ class Config(Watched):
 
     def with_inventory(self) -> Self:
         """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
-        update = {"inventory": build_inventory(self.canary, self.collector, self.cfa)}
+        update = {"inventory": build_inventory(self.canary, self.collector, self.cfa, self.joined_locations)}
         sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
         return self.model_copy(update=sections)
+
+    def with_joined_locations(self, names: Iterable[str]) -> Self:
+        """Return a copy with these joined locations in place of the present ones, and with its inventory rebuilt."""
+        return self.model_copy(update={"joined_locations": tuple(sorted(set(names)))}).with_inventory()
 
 
 class ConfigError(Exception):

@@ -5,6 +5,7 @@ file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.jso
 """
 
 import difflib
+import hashlib
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
@@ -27,7 +28,14 @@ class AlertProblem(NamedTuple):
     message: str
 
 
-def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig) -> Inventory:
+def digest_of(canary: CanaryConfig) -> str:
+    """Return the digest of the checks."""
+    return hashlib.sha256(canary.model_dump_json(include={"checks"}).encode()).hexdigest()[:16]
+
+
+def build_inventory(
+    canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig, joined: tuple[str, ...] = ()
+) -> Inventory:
     """Return every monitored service. Those with only a DynamoDB endpoint, counters or a job have no checks."""
     measured = [
         *(name for name in cfa.services if name not in cfa.jobs),
@@ -43,13 +51,15 @@ def build_inventory(canary: CanaryConfig, collector: CollectorConfig, cfa: CfaCo
             address_count=check.address_count,
             request=check.request_summary,
         )
-    hosts = len(canary.zones) * canary.hosts_per_zone
+    joined = tuple(name for name in joined if name not in canary.zones)
+    hosts = len(canary.zones) * canary.hosts_per_zone + len(joined)
     services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
     for name in cfa.jobs.keys() - measured:
         services[name] = replace(services[name], is_measured=bool(checks[name]))
     expects_results = bool(canary.checks or canary.endpoints or collector.service_counters or not cfa.jobs)
-    locations = canary.zones if services else ()
-    return Inventory(services, _default_remind_seconds(cfa), locations, cfa.time_zone, expects_results)
+    locations = (*canary.zones, *joined) if services or joined else ()
+    digests = dict.fromkeys(locations, digest_of(canary))
+    return Inventory(services, _default_remind_seconds(cfa), locations, cfa.time_zone, expects_results, joined, digests)
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:

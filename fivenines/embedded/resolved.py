@@ -79,4 +79,4 @@ def saved_checks(state_dir: Path) -> list[Settings]:
 
 
 def _serialize(config: Config) -> str:
-    return config.model_dump_json(exclude={"state_dir"})
+    return config.model_dump_json(exclude={"state_dir", "joined_locations"})

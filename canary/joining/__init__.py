@@ -1,0 +1,1 @@
+"""A canary that joins a centre and gets its checks from there."""
