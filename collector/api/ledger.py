@@ -4,10 +4,10 @@ An *exclusion* takes a time span out of the availability statistics; an *undoing
 ``kind=cells`` means summed by zone and endpoint, and ``kind=checks`` by table too. ``version`` asks for the counts as
 they were before later corrections.
 
-* ``GET /v1/totals?kind=tables|cells|checks|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
+* ``GET /v1/totals?kind=tables|cells|checks|latency|locations&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
-* ``GET /v1/points?kind=tables|latency|cells&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
+* ``GET /v1/points?kind=tables|latency|cells|locations&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
 * ``GET /v1/exclusions`` → every exclusion and undoing, oldest first, and whether it is in force.
 * ``POST /v1/exclusions`` ``{"start", "end", "where": {…}, "reason", "who"}``, or ``{"undoes": id, "reason", "who"}`` → 201 ``{"id"}``.
 """

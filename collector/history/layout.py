@@ -48,6 +48,7 @@ SUMMED = {
     **ROLLUPS,
     "checks": ("table", *ROLLUPS["cells"]),
     "latency": ("table", "vantage", "level", "operation"),
+    "locations": ("zone", *ROLLUPS["tables"]),
 }
 """The kinds of totals and their dimensions. Those without a roll-up are summed from the per-series rows."""
 

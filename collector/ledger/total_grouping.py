@@ -1,8 +1,8 @@
 """Group the ledger's series for a totals query, and build the query's result (pure).
 
 The ledger stores counts by series, a combination of many dimensions. A totals query sums them into coarser groups. Its
-``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three) or ``latency``
-(latency buckets by table).
+``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three), ``latency``
+(latency buckets by table) or ``locations`` (outcomes and latency buckets by table and zone).
 """
 
 from collections.abc import Mapping, Sequence

@@ -47,6 +47,8 @@ HISTORY_THREADS = 3
 """The number of concurrent history queries."""
 CACHED_SUMS_MAX = 600
 """The number of sealed intervals whose sums are cached: two days for one kind of totals, or one day for two kinds."""
+CACHED_SUMS_BYTES_MAX = 256 * 1024 * 1024
+"""The limit on their size. One interval of 30 locations and 1,000 checks takes up to 6 MB."""
 SMALL_SUMMARY_BYTES = 8 * 1024
 """A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
 BATCH_ROWS = 65_536
@@ -351,9 +353,10 @@ class LedgerReader:
         self._total_groupings[kind].update(self._series)
         summed = self._total_groupings[kind].sum_intervals([(start, version, table)])
         if version:
-            if len(self._sum_cache) >= CACHED_SUMS_MAX:
-                self._sum_cache.pop(next(iter(self._sum_cache)))
             self._sum_cache[kind, start, version] = summed
+            size = sum(table.nbytes for table in self._sum_cache.values())
+            while len(self._sum_cache) > CACHED_SUMS_MAX or size > CACHED_SUMS_BYTES_MAX:
+                size -= self._sum_cache.pop(next(iter(self._sum_cache))).nbytes
         return summed
 
     def _read_with_exclusions(
@@ -413,7 +416,7 @@ def _read_small_summaries(
     query = (
         "SELECT start, version, summary FROM sealed WHERE start BETWEEN ? AND ? AND length(summary) <= ? ORDER BY start"
     )
-    unpack = columns.unpack_table if kind == "latency" else columns.OutcomeUnpacker().unpack
+    unpack = columns.unpack_table if kind in ("latency", "locations") else columns.OutcomeUnpacker().unpack
     batch, rows = [], 0
     for start, version, summary in database.execute(query, (min(versions), max(versions), SMALL_SUMMARY_BYTES)):
         if versions.get(start) == version:

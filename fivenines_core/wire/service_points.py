@@ -6,6 +6,8 @@ from fivenines_core.wire.observation import Level, Vantage
 
 STORE = "/"
 """The pseudo-service for all tables that belong to no service. No real service can have this name."""
+ALL_SERVICES = ""
+"""The pseudo-service for the sum of all services, which the kind ``locations`` returns if none is named."""
 SOURCES = (
     (Vantage.CANARY, Level.ATTEMPT),
     (Vantage.SERVER, Level.ATTEMPT),
@@ -21,7 +23,8 @@ class Point(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc
 
     ``source`` is an index into ``SOURCES``. ``counts`` holds the latency histogram if the query's kind is ``latency``,
     and otherwise the numbers of good and bad requests. For the kind ``cells``, ``service`` is the name of a check or
-    an endpoint, and ``location`` is where it was probed from.
+    an endpoint, and ``location`` is where it was probed from. For the kind ``locations`` there is one point for each
+    service and location over all steps, with the counts of :mod:`fivenines_core.wire.location_counts`.
     """
 
     service: str

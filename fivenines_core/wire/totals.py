@@ -1,7 +1,8 @@
 """Sums of request counts per five-minute interval, held in numpy arrays, from which reports are computed (pure).
 
-There are four *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` by zone and endpoint, and ``checks`` by
-all three. ``latency`` sums the latency histograms of successes by table.
+There are five *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` by zone and endpoint, and ``checks`` by
+all three. ``latency`` sums the latency histograms of successes by table. ``locations`` sums outcomes and latency by
+table and zone.
 
 A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
 in which each column is base64 of deflated little-endian 64-bit integers.
@@ -21,7 +22,13 @@ from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 
-KINDS = {"tables": OUTCOME_COLUMNS, "cells": OUTCOME_COLUMNS, "checks": OUTCOME_COLUMNS, "latency": LATENCY_COLUMNS}
+KINDS = {
+    "tables": OUTCOME_COLUMNS,
+    "cells": OUTCOME_COLUMNS,
+    "checks": OUTCOME_COLUMNS,
+    "latency": LATENCY_COLUMNS,
+    "locations": (*OUTCOME_COLUMNS, *LATENCY_COLUMNS),
+}
 """The column names of each kind of totals."""
 
 Ints = NDArray[np.int64]
@@ -52,7 +59,7 @@ def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool =
         vantage=series.vantage,
         level=series.level,
         operation=series.operation,
-        zone=series.zone if kind in ("cells", "checks") else None,
+        zone=series.zone if kind in ("cells", "checks", "locations") else None,
         endpoint=series.endpoint if kind in ("cells", "checks") else None,
         table=None if kind == "cells" else series.table,
         at_node=kind != "latency" and series.vantage is Vantage.SERVER and series.node is not None,
@@ -126,7 +133,8 @@ def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
     for row in rows:
         key = key_of(kind, row.series, recused=row.recused, excluded=row.excluded)
         outcomes = (row.counts.get(outcome, 0) for outcome in OUTCOMES)
-        counts = (row.latency or (0,) * BUCKETS) if kind == "latency" else outcomes
+        latency = row.latency or (0,) * BUCKETS
+        counts = latency if kind == "latency" else (*outcomes, *latency)[: len(KINDS[kind])]
         records.append((keys.setdefault(key, len(keys)), row.start, row.version, *counts))
     if not records:
         return Totals.empty(kind)

@@ -1,0 +1,27 @@
+"""Select the ledger's counts behind every view of a service by location (pure)."""
+
+import numpy as np
+
+from fivenines_core.model.subject import service_of
+from fivenines_core.wire.counts import BUCKETS, OUTCOMES
+from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.service_points import STORE
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
+
+WIDTH = 2 + BUCKETS
+"""A location's counts are its good probes, its bad probes, and the latency buckets of the good ones."""
+GOOD_AND_BAD = np.array(
+    [[outcome is Outcome.SUCCESS for outcome in OUTCOMES], [outcome.is_bad for outcome in OUTCOMES]], np.int64
+)
+
+
+def service_and_location(key: TotalKey) -> tuple[str, str] | None:
+    """Return the service and the location of planned probes; None for other counts, and untrusted or excluded ones."""
+    if (key.vantage, key.level) != (Vantage.CANARY, Level.ATTEMPT) or key.recused or key.excluded:
+        return None
+    return service_of(key.table or "", key.operation) or STORE, key.zone or ""
+
+
+def location_counts(totals: Totals) -> Ints:
+    """Return the :data:`WIDTH` counts of each row of totals of the kind ``locations``."""
+    return np.concatenate([GOOD_AND_BAD @ totals.counts[: len(OUTCOMES)], totals.counts[len(OUTCOMES) :]])
