@@ -17,7 +17,7 @@ from urllib.parse import unquote
 import aiohttp
 import msgspec
 
-from dashboards.console.payloads import EnginePair, Monitoring
+from dashboards.console.payloads.monitoring import EnginePair, Monitoring
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.ping import PING_PATH, PingRequest

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from dashboards.console import wording
 from dashboards.console.incident_page import request_of, result_of
-from dashboards.console.payloads import ExampleAttempt, Incident
+from dashboards.console.payloads.incidents import ExampleAttempt, Incident
 from fivenines_core.model.reasons import phrase_of
 
 REASONS_MAX = 12

@@ -7,7 +7,7 @@ import glob
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from dashboards.console.payloads import Incident
+from dashboards.console.payloads.incidents import Incident
 
 
 @dataclass(frozen=True, slots=True)

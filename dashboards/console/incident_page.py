@@ -9,7 +9,8 @@ from dataclasses import dataclass
 
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
-from dashboards.console.payloads import AffectedService, ExampleAttempt, Incident, Service, TimelineEvent
+from dashboards.console.payloads.incidents import AffectedService, ExampleAttempt, Incident, TimelineEvent
+from dashboards.console.payloads.services import Service
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
 

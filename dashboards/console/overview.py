@@ -4,7 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, wording
-from dashboards.console.payloads import Incident, Monitoring, Service, Services
+from dashboards.console.payloads.incidents import Incident
+from dashboards.console.payloads.monitoring import Monitoring
+from dashboards.console.payloads.services import Service, Services
 
 HEALTHY_ROWS = 4
 DETAILED_ROWS = 3

@@ -10,9 +10,13 @@ from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console import budget, evidence, incident_page, overview, payloads
+from dashboards.console import budget, evidence, incident_page, overview
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
+from dashboards.console.payloads.incidents import Incident, Incidents, Notifications
+from dashboards.console.payloads.monitoring import Mutes
+from dashboards.console.payloads.services import Service, Services
+from dashboards.console.payloads.status import Status
 from dashboards.console.rendering import Renderer, View, segment
 
 PAGE_SIZE = 20
@@ -32,7 +36,7 @@ class OperatorPages:
         self._read = engine.read
         self._histories = histories
         self._renderer = renderer
-        self._last_home_page: payloads.Services | None = None
+        self._last_home_page: Services | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register every page. Those under ``/live`` are aliases."""
@@ -59,12 +63,12 @@ class OperatorPages:
         is_first_screen = not (search or state or "offset" in request.query)
         query, problem = _encode_query(q=search, state=state, offset=offset), None
         try:
-            response = await self._read(f"/v1/services?{query}", payloads.Services)
+            response = await self._read(f"/v1/services?{query}", Services)
             self._last_home_page = response if is_first_screen else self._last_home_page
         except Unavailable as error:
             if isinstance(error, Standby) or not is_first_screen:
                 raise
-            response, problem = self._last_home_page or payloads.Services(at=time.time()), str(error)
+            response, problem = self._last_home_page or Services(at=time.time()), str(error)
         rows, folded = overview.split_rows(response.services) if is_first_screen else (response.services, [])
         is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
         names, wait = [row.name for row in rows], None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
@@ -77,20 +81,20 @@ class OperatorPages:
         paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
         return View("services.html", {**values, **paging, "hours": hours, "days": days, "detailed": details})
 
-    async def _details(self, names: Sequence[str]) -> dict[str, payloads.Service]:
+    async def _details(self, names: Sequence[str]) -> dict[str, Service]:
         """Return these services in detail, or none if that fails: their rows are worth showing without it."""
         paths = (f"/v1/services/{segment(name)}?limit={HOME_TABLES}" for name in names)
         with suppress(Unavailable):
-            services = await asyncio.gather(*(self._read(path, payloads.Service) for path in paths))
+            services = await asyncio.gather(*(self._read(path, Service) for path in paths))
             return {service.name: service for service in services}
         return {}
 
     async def _service(self, request: web.Request) -> View:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
-        service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", payloads.Service)
+        service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", Service)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
         past, series, days = await asyncio.gather(
-            self._read(f"/v1/incidents?{past_query}", payloads.Incidents),
+            self._read(f"/v1/incidents?{past_query}", Incidents),
             self._histories.get([name], HistoryQuery(span, by_location=True)),
             self._histories.get([name], DAYS),
         )
@@ -108,11 +112,11 @@ class OperatorPages:
             service=_text_param(request, "service"),
             offset=_offset_param(request),
         )
-        response = await self._read(f"/v1/incidents?{query}", payloads.Incidents)
+        response = await self._read(f"/v1/incidents?{query}", Incidents)
         return View("incidents.html", {"found": response, "offset": _offset_param(request), "size": PAGE_SIZE})
 
     async def _incident(self, request: web.Request) -> View:
-        incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
+        incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", Incident)
         now, graphed = time.time(), incident_page.graphed_services(incident)
         start, end = incident_page.graph_span(incident, now)
         services, others, series = await asyncio.gather(
@@ -124,31 +128,31 @@ class OperatorPages:
         views = {"page": incident_page.build(incident, services, others, now), "evidence": evidence.build(incident)}
         return View("incident.html", values | views)
 
-    async def _with_dependencies(self, names: Sequence[str]) -> dict[str, payloads.Service]:
+    async def _with_dependencies(self, names: Sequence[str]) -> dict[str, Service]:
         """Return these services and those that they need, as far as the alarm engine provides them."""
-        services: dict[str, payloads.Service] = {}
+        services: dict[str, Service] = {}
         with suppress(Unavailable):
             services |= await self._named(names)
             services |= await self._named(sorted({need for row in services.values() for need in row.needs} - {*names}))
         return services
 
-    async def _named(self, names: Sequence[str]) -> dict[str, payloads.Service]:
+    async def _named(self, names: Sequence[str]) -> dict[str, Service]:
         if not names:
             return {}
         query = urlencode({"service": names[: incident_page.SERVICES_MAX]}, doseq=True)
-        return {row.name: row for row in (await self._read(f"/v1/services?{query}", payloads.Services)).services}
+        return {row.name: row for row in (await self._read(f"/v1/services?{query}", Services)).services}
 
-    async def _simultaneous(self, incident: payloads.Incident) -> list[payloads.Incident]:
+    async def _simultaneous(self, incident: Incident) -> list[Incident]:
         """Return the incidents that were open at the same time, or none if the search fails."""
         query = _encode_query(state="all", since=int(incident.started_at), until=incident.ended_at or 0)
         with suppress(Unavailable):
-            return (await self._read(f"/v1/incidents?{query}", payloads.Incidents)).incidents
+            return (await self._read(f"/v1/incidents?{query}", Incidents)).incidents
         return []
 
     async def _maintenance(self, _request: web.Request) -> View:
-        windows = await self._read("/v1/maintenance", payloads.Mutes)
-        silences = await self._read("/v1/silences", payloads.Mutes)
-        response = await self._read(f"/v1/services?{_encode_query(limit=200)}", payloads.Services)
+        windows = await self._read("/v1/maintenance", Mutes)
+        silences = await self._read("/v1/silences", Mutes)
+        response = await self._read(f"/v1/services?{_encode_query(limit=200)}", Services)
         choices = {
             "names": sorted(row.name for row in response.services if row.kind == "service"),
             "zones": await asyncio.to_thread(_time_zones),
@@ -156,13 +160,13 @@ class OperatorPages:
         return View("maintenance.html", {"windows": windows.maintenance, "silences": silences.silences, **choices})
 
     async def _monitoring(self, _request: web.Request) -> View:
-        response = await self._read(f"/v1/services?{_encode_query()}", payloads.Services)
-        notices = await self._read(f"/v1/pages?since={_days_ago(7)}", payloads.Notifications)
+        response = await self._read(f"/v1/services?{_encode_query()}", Services)
+        notices = await self._read(f"/v1/pages?since={_days_ago(7)}", Notifications)
         values = {"monitoring": response.monitoring, "now": response.at, "notices": notices.pages[:PAGE_SIZE]}
         return View("monitoring.html", values)
 
     async def _scopes(self, _request: web.Request) -> View:
-        status = await self._read("/v1/status", payloads.Status, LONG_TIMEOUT_SECONDS)
+        status = await self._read("/v1/status", Status, LONG_TIMEOUT_SECONDS)
         groups = budget.build_groups([*status.availability, *status.seen_late])
         return View("scopes.html", {"groups": groups, "windows": budget.WINDOWS, "now": status.at})
 

@@ -23,7 +23,7 @@ from aiohttp.typedefs import Handler
 from dashboards.config import ConsoleConfig
 from dashboards.console import graphs, incident, jobs, matrix, overview, service_detail, wording
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
-from dashboards.console.payloads import Services
+from dashboards.console.payloads.services import Services
 from fivenines_core.io.responses import accepts_gzip
 
 CACHE_SECONDS = 0.25

@@ -6,7 +6,9 @@ from dataclasses import dataclass
 
 from dashboards.console import overview, wording
 from dashboards.console.matrix import MARKS, Tile
-from dashboards.console.payloads import Check, CheckResult, LocationCounts, Series, Service, ServiceComponent, Window
+from dashboards.console.payloads.history import LocationCounts, Series
+from dashboards.console.payloads.services import Check, CheckResult, Service, ServiceComponent
+from dashboards.console.payloads.status import Window
 
 COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}
 CHECKS_NAMED = 3

@@ -14,7 +14,7 @@ from rich.text import Text
 
 from dashboards.console import jobs, wording
 from dashboards.console.overview import page_countdown, page_rule, period
-from dashboards.console.payloads import Service
+from dashboards.console.payloads.services import Service
 from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
 from fivenines_core.model.formatting import duration, local_time
 

@@ -21,7 +21,9 @@ from rich.text import Text
 from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
-from dashboards.console.payloads import Incident, Status, Target
+from dashboards.console.payloads.incidents import Incident
+from dashboards.console.payloads.monitoring import Target
+from dashboards.console.payloads.status import Status
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")

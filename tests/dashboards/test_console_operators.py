@@ -4,7 +4,7 @@ import aiohttp
 import msgspec
 
 from dashboards.console import incident
-from dashboards.console.payloads import Incident
+from dashboards.console.payloads.incidents import Incident
 from tests.dashboards import samples
 from tests.dashboards.conftest import console
 

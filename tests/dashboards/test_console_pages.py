@@ -13,7 +13,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.messages.compose import compose
 from cfa.messages.view import incident_view
 from dashboards.console import incident, incident_page
-from dashboards.console.payloads import Incident
+from dashboards.console.payloads.incidents import Incident
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from tests.cfa import world
 from tests.cfa.checks.story import Story, down

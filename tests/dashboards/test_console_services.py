@@ -9,7 +9,10 @@ from msgspec import convert
 
 from dashboards.console import graphs, incident, overview
 from dashboards.console.mute_form import MuteForm, to_request_body
-from dashboards.console.payloads import Incident, IncidentSpan, Monitoring, Series, Service, Services
+from dashboards.console.payloads.history import IncidentSpan, Series
+from dashboards.console.payloads.incidents import Incident
+from dashboards.console.payloads.monitoring import Monitoring
+from dashboards.console.payloads.services import Service, Services
 from tests.dashboards.sample_services import listing, outage, row
 from tests.dashboards.samples import NOW, state
 

@@ -9,7 +9,7 @@ from msgspec import convert
 from rich.console import Console, RenderableType
 
 from dashboards.console import overview
-from dashboards.console.payloads import Service
+from dashboards.console.payloads.services import Service
 from fivenines.commands.overview import render_service_detail
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import row

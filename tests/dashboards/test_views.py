@@ -8,7 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboards.console import banner, budget, evidence, matrix, payloads
+from dashboards.console import banner, budget, evidence, matrix
+from dashboards.console.payloads.incidents import Incident
+from dashboards.console.payloads.status import Cell, Status, Window
 from fivenines.commands.views import describe_slow_detection
 from tests.dashboards import samples
 
@@ -18,9 +20,9 @@ def known(name: str, **changes: Any) -> SimpleNamespace:
     answers = samples.state(name)
     answers["status"] |= changes
     return SimpleNamespace(
-        status=msgspec.convert(answers["status"], payloads.Status),
-        open_incidents=msgspec.convert(answers["open"], list[payloads.Incident]),
-        closed_incidents=msgspec.convert(answers["closed"], list[payloads.Incident]),
+        status=msgspec.convert(answers["status"], Status),
+        open_incidents=msgspec.convert(answers["open"], list[Incident]),
+        closed_incidents=msgspec.convert(answers["closed"], list[Incident]),
     )
 
 
@@ -61,7 +63,7 @@ def test_what_is_asked_and_has_never_answered_is_red() -> None:
     """Nothing failed either: a table may be missing, or the canary's key."""
     state = known("well")
     assert state.status is not None
-    silent = payloads.Cell(zone="az1", endpoint="carts", operation="write", connection="fresh", unobserved=30)
+    silent = Cell(zone="az1", endpoint="carts", operation="write", connection="fresh", unobserved=30)
     status = msgspec.structs.replace(state.status, matrix=[*state.status.matrix, silent], ready=False)
     told = banner.choose_banner(status, None, ())
     assert (told.mood, told.title) == ("failing", "carts has never responded")
@@ -94,7 +96,7 @@ def test_failures_without_incident_are_told() -> None:
 def test_failures_of_an_incident_that_has_just_closed_are_told_as_its_own() -> None:
     """What was paged a minute ago is not called "not enough for an alarm"; what closed earlier explains nothing."""
     state = known("well", matrix=samples.matrix({"az3": (29, 1)}))
-    incident_over = msgspec.convert(samples.incident(state="closed", closed_at=samples.NOW - 20), payloads.Incident)
+    incident_over = msgspec.convert(samples.incident(state="closed", closed_at=samples.NOW - 20), Incident)
     told = banner.choose_banner(state.status, None, (), [incident_over])
     assert told.title == "An incident was just resolved"
     assert told.detail.startswith("store: down in zone az1; ")
@@ -125,10 +127,10 @@ def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
 )  # fmt: skip
 def test_what_nobody_observed_is_never_green(good: int, bad: int, verdict: str) -> None:
     """A tile or window is green only with results and the verdict ok. A tile is also green with a few successes alone."""
-    cell = payloads.Cell(
+    cell = Cell(
         zone="az1", endpoint="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad
     )
-    window = payloads.Window(good=good, bad=bad, verdict=verdict)
+    window = Window(good=good, bad=bad, verdict=verdict)
     green = good + bad > 0 and verdict == "ok"
     assert (matrix.build_tile(cell).verdict == "ok") == (
         green or (good > bad == 0 and verdict == "not_enough_evidence")
@@ -146,7 +148,7 @@ def test_an_unknown_cell_is_unobserved() -> None:
 def test_what_nobody_means_to_ask_is_not_unobserved() -> None:
     """A check has one line, and neither it nor the store's endpoints are missed where they have no place."""
     store = known("well").status.matrix  # type: ignore[union-attr]
-    shop = payloads.Cell(
+    shop = Cell(
         zone="az1", endpoint="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0
     )
     row = matrix.build_matrix([*store, shop]).rows[0]
@@ -194,10 +196,10 @@ def test_what_is_asked_seldom_says_how_late_an_outage_is_seen() -> None:
 
 def test_windows_say_n_and_what_is_missing() -> None:
     """A window shows its n; without data it says no data."""
-    some = budget.window_display(payloads.Window(good=9000, bad=0, verdict="not_enough_evidence"))
+    some = budget.window_display(Window(good=9000, bad=0, verdict="not_enough_evidence"))
     assert some.note == "0 of 9\u202f000 failed"
     assert "too few requests" in some.title
-    assert budget.window_display(payloads.Window()).value == "no data"
+    assert budget.window_display(Window()).value == "no data"
 
 
 def test_the_summary_of_the_matrix_adds_up_each_endpoint() -> None:

@@ -1,0 +1,74 @@
+"""Graphs of services, and the list of reports (pure)."""
+
+import msgspec
+
+
+class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
+    """The time span of an incident. ``end`` is None while it is open."""
+
+    severity: str = "page"
+    start: float
+    end: float | None = None
+
+
+class LocationCounts(msgspec.Struct, frozen=True, kw_only=True):
+    """The probes of one check from one location."""
+
+    location: str
+    check: str
+    good: int = 0
+    bad: int = 0
+
+
+class Series(msgspec.Struct, frozen=True, kw_only=True):
+    """One service over time; the first three fields come from its :class:`History`.
+
+    ``interval_seconds`` is the time between its probes. ``locations`` is None unless it was requested and is known.
+    """
+
+    start: float = 0.0
+    step: float = 1.0
+    is_partial: bool = False
+    good: list[int | None] = []
+    bad: list[int | None] = []
+    p50_ms: list[float | None] = []
+    p99_ms: list[float | None] = []
+    incidents: list[IncidentSpan] = []
+    source: str | None = None
+    interval_seconds: float | None = None
+    locations: list[LocationCounts] | None = None
+
+    @property
+    def first_step(self) -> int | None:
+        """The index of the first step with attempts, or None if there is none."""
+        return next((index for index, good in enumerate(self.good) if good is not None), None)
+
+    @property
+    def first_data_at(self) -> float | None:
+        """The start of the first step with attempts, or None if there is none."""
+        return None if (index := self.first_step) is None else self.start + index * self.step
+
+
+class History(msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/history``."""
+
+    start: float
+    step: float
+    ledgers_missing: list[str] = []
+    services: dict[str, Series] = {}
+
+
+class Report(msgspec.Struct, frozen=True, kw_only=True):
+    """One report that the alarm engine has generated."""
+
+    period: str
+    made_at: float | None = None
+    headline: str = ""
+    files: list[str] = []
+
+
+class Reports(msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/reports``."""
+
+    next_at: float | None = None
+    reports: list[Report] = []
