@@ -12,6 +12,7 @@ time_zone: UTC
 # Settings for all services (docs/guide/services.md). A service may set each of them for itself.
 defaults:
   objective: null                   # e.g. 99.9 %; null: cfa.objectives.default
+  from: null                        # the location, or list of locations, to probe from; null: all
   every: null                       # interval between probes of a check; null: canary.cadence_seconds
   within: null                      # timeout of a check; null: canary.deadline_seconds
   ca_file: null                     # verifies https:// and tls:// checks; null: the system's CAs

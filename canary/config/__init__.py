@@ -9,6 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field, SkipValidation, field_validat
 from pydantic.json_schema import SkipJsonSchema
 
 from canary.config.checks import Address, Check
+from canary.config.locations import LocationChoice
 from canary.config.names import HostAndPort, HostName, NameServer, host_and_port
 from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolConfig
 from fivenines_core.model.inventory import Inventory
@@ -25,7 +26,7 @@ class Frozen(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
-class EndpointConfig(Frozen):
+class EndpointConfig(LocationChoice):
     """A public DynamoDB endpoint that customers use and canaries probe."""
 
     name: str = Field(description="A short name for the endpoint, such as standard, fips, dualstack or account.")
@@ -216,6 +217,12 @@ class CanaryConfig(Frozen):
     def cadence_of(self, operation: str) -> float:
         """Return the seconds between probes of this operation."""
         return self.operation_cadence_seconds.get(operation, self.cadence_seconds)  # type: ignore[call-overload, no-any-return]
+
+    def share_of(self, *locations: str) -> Self:
+        """Return a copy with only the checks and endpoints that one of ``locations`` probes."""
+        checks = tuple(check for check in self.checks if any(map(check.runs_at, locations)))
+        endpoints = tuple(endpoint for endpoint in self.endpoints if any(map(endpoint.runs_at, locations)))
+        return self.model_copy(update={"checks": checks, "endpoints": endpoints})
 
     def admin_port(self, zone: str) -> int:
         """Return the port on which the canary process of ``zone`` listens."""

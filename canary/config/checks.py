@@ -5,10 +5,11 @@ import re
 from abc import abstractmethod
 from typing import Annotated, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, Field, model_validator
 
 from canary.config.connection import IpSettings
 from canary.config.json_path import parse_path
+from canary.config.locations import LocationChoice
 from canary.config.names import format_address, host_and_port, is_address
 
 
@@ -54,10 +55,8 @@ JsonPath = Annotated[str, AfterValidator(_validate_json_path)]
 Address = Annotated[str, AfterValidator(_normalize_address)]
 
 
-class Check(BaseModel):
+class Check(LocationChoice):
     """Settings common to all kinds of check."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(
         min_length=1,

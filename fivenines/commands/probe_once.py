@@ -34,12 +34,12 @@ MAX_CONCURRENT_PROBES = 64
 
 
 async def run_configured_checks(config: Config) -> list[CheckResult]:
-    """Run all checks of a loaded file, with remedies in the terms of that file."""
+    """Run the checks of a loaded file that this machine runs, with remedies in the terms of that file."""
     tree, written = config.origin.tree, {}
     for check, location in zip(config.canary.checks, check_locations(tree), strict=False):
         node = locate(location, tree)[1]
         written[check.name] = Written(node.value if isinstance(node.value, dict) else (), location[0] == "services")
-    results = await run_checks(config.canary.checks, config.canary)
+    results = await run_checks(config.canary.share_of(*config.own_zones).checks, config.canary)
     return [msgspec.structs.replace(result, written=written.get(result.check.name, Written())) for result in results]
 
 

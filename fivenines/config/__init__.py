@@ -7,6 +7,7 @@ names the file, the line, the key and the valid values. The section ``cfa`` conf
 
 import json
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Self
 
@@ -19,11 +20,12 @@ from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from dashboards.config import ConsoleConfig, GrafanaConfig
-from fivenines.config.check_locations import check_locations
+from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory
+from fivenines.config.location_doubts import unknown_locations, unreachable_quorums
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines.config.source import DEFAULT_STATE_DIR, Source
@@ -110,7 +112,14 @@ class Config(Watched):
 
     def with_joined_locations(self, names: Iterable[str]) -> Self:
         """Return a copy with these joined locations in place of the present ones, and with its inventory rebuilt."""
-        return self.model_copy(update={"joined_locations": tuple(sorted(set(names)))}).with_inventory()
+        config = self.model_copy(update={"joined_locations": tuple(sorted(set(names)))}).with_inventory()
+        config._origin = replace(self._origin, location_warnings=_location_warnings(config))  # noqa: SLF001
+        return config
+
+    @property
+    def own_zones(self) -> tuple[str, ...]:
+        """The zones whose canaries run on this machine, and so need the files and variables of their checks."""
+        return (self._origin.zone,) if self._origin.zone else self.canary.zones
 
 
 class ConfigError(Exception):
@@ -148,7 +157,14 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     if errors := [*_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     config._origin = source.origin(doubts(source.tree, config.cfa))
+    config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
+
+
+def _location_warnings(config: Config) -> tuple[str, ...]:
+    tree, locations = config.origin.tree, (*config.canary.zones, *config.cfa.inventory.joined)
+    targets = [*check_locations(tree), *endpoint_locations(tree)]
+    return (*unknown_locations(tree, targets, locations), *unreachable_quorums(tree, config.cfa, locations))
 
 
 def _validate(source: Source) -> Config:
@@ -174,15 +190,9 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the problems of the alert settings in the form of pydantic's errors, located where the user wrote them."""
-    for service, key, message in alert_problems(
-        config.cfa.alerts, config.cfa.inventory.services, len(config.canary.zones)
-    ):
-        shorthand = config.defaults if service is None else config.services.get(service)
-        location: tuple[str, ...]
-        if getattr(shorthand, key, None):
-            location = ("defaults",) if service is None else ("services", service)
-        else:
-            location = ("cfa", "alerts", "default") if service is None else ("cfa", "alerts", "services", service)
+    for service, key, message in alert_problems(config.cfa.alerts, config.cfa.inventory.services):
+        is_shorthand = getattr(config.services.get(service), key, None)
+        location = ("services", service) if is_shorthand else ("cfa", "alerts", "services", service)
         yield _error((*location, key), message)
 
 

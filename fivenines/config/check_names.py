@@ -20,7 +20,7 @@ Settings = Mapping[str, Any]
 _NUMBER = re.compile(r"-\d+$")
 _REQUEST_KEYS = ("kind", "method", "url", "body", "host", "port", "send", "query", "type", "probe")
 _MATCH_KEYS: tuple[Callable[[Settings], Hashable], ...] = (
-    lambda check: json.dumps({**check, "name": None}, sort_keys=True),
+    lambda check: json.dumps({"from": None, **check, "name": None}, sort_keys=True),
     lambda check: tuple(check.get(key) for key in _REQUEST_KEYS),
     lambda _: None,
 )

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Field
 
 from canary.config.connection import ProxySettings
+from canary.config.locations import LocationChoice
 from canary.web.request import Follow
 from cfa.config.alerts import Line, Link
 from fivenines.config.durations import parse_seconds
@@ -33,7 +34,7 @@ _PositiveSeconds = Annotated[float, BeforeValidator(_parse_positive_seconds, jso
 _Reminder = Annotated[float, BeforeValidator(_parse_reminder, json_schema_input_type=str | float | bool)]
 
 
-class Defaults(ProxySettings):
+class Defaults(ProxySettings, LocationChoice):
     """Settings for all services. A service's own setting takes precedence, and a check's own over both."""
 
     objective: Objective | None = Field(

@@ -1,21 +1,9 @@
 """Parse durations such as ``5 min`` and duration ranges such as ``5s..25s`` (pure)."""
 
-import re
-
-from fivenines_core.io.quantities import parse_duration
+from fivenines_core.io.quantities import parse_duration, parse_seconds
 
 __all__ = ["parse_duration", "parse_duration_range", "parse_seconds"]
 
-_MAX_SECONDS = 366 * 86_400
-
-
-def parse_seconds(value: str | float) -> float:
-    """Parse a duration; a bare number means seconds, even if it is quoted. Raise ValueError if invalid."""
-    is_number = isinstance(value, str) and re.fullmatch(r"\s*[0-9]+(\.[0-9]+)?\s*", value)
-    seconds = float(value) if is_number else parse_duration(value)
-    if not 0 <= seconds <= _MAX_SECONDS:
-        raise ValueError(f"'{value}' is negative or longer than a year; write a duration such as 30s or 5m")
-    return seconds
 
 
 def parse_duration_range(text: str | float | list[float] | tuple[float, float]) -> tuple[float, float]:

@@ -5,7 +5,7 @@ from typing import Any
 
 from canary.kinds.registry import KINDS
 from fivenines.config.services import Service
-from fivenines.config.short_checks import ShortCheck
+from canary.kinds.short_checks import ShortCheck
 from fivenines_core.io.yaml_values import Schema
 
 _VARIABLE = {"type": "string", "pattern": r"\$\{"}

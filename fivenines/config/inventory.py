@@ -6,7 +6,7 @@ file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.jso
 
 import difflib
 import hashlib
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
@@ -21,9 +21,9 @@ _UNSET = ServiceAlertSettings()
 
 
 class AlertProblem(NamedTuple):
-    """An alert setting that cannot work. ``service`` is None for a default."""
+    """An alert setting that cannot work."""
 
-    service: str | None
+    service: str
     key: str
     message: str
 
@@ -50,16 +50,25 @@ def build_inventory(
             timeout_seconds=check.deadline_seconds or canary.deadline_seconds,
             address_count=check.address_count,
             request=check.request_summary,
+            locations=check.locations or (),
         )
     joined = tuple(name for name in joined if name not in canary.zones)
-    hosts = len(canary.zones) * canary.hosts_per_zone + len(joined)
-    services = {name: _service(name, by_id, hosts * _host_rate(by_id), cfa) for name, by_id in checks.items()}
+    hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)
+    services = {name: _service(name, by_id, _probe_rate(by_id.values(), hosts), cfa) for name, by_id in checks.items()}
     for name in cfa.jobs.keys() - measured:
         services[name] = replace(services[name], is_measured=bool(checks[name]))
     expects_results = bool(canary.checks or canary.endpoints or collector.service_counters or not cfa.jobs)
-    locations = (*canary.zones, *joined) if services or joined else ()
-    digests = dict.fromkeys(locations, digest_of(canary))
-    return Inventory(services, _default_remind_seconds(cfa), locations, cfa.time_zone, expects_results, joined, digests)
+    locations = tuple(hosts) if services or joined else ()
+    return Inventory(
+        services,
+        _default_remind_seconds(cfa),
+        locations,
+        cfa.time_zone,
+        expects_results,
+        joined=joined,
+        digests=dict.fromkeys(locations, digest_of(canary)),
+        endpoints={endpoint.name: endpoint.locations or () for endpoint in canary.endpoints},
+    )
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
@@ -76,8 +85,15 @@ def _default_remind_seconds(cfa: CfaConfig) -> float:
     return DEFAULT_REMIND_SECONDS if seconds is None else seconds
 
 
-def _host_rate(checks: Mapping[str, MonitoredCheck]) -> float:
-    return sum(check.address_count / check.interval_seconds for check in checks.values())
+def _probe_rate(checks: Iterable[MonitoredCheck], hosts: Mapping[str, int]) -> float:
+    """Return the probes per second of the locations that run each check; ``hosts`` has each location's hosts."""
+    everywhere = sum(hosts.values())
+    return sum(
+        (sum(hosts.get(name, 0) for name in check.locations) if check.locations else everywhere)
+        * check.address_count
+        / check.interval_seconds
+        for check in checks
+    )
 
 
 def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: CfaConfig) -> MonitoredService:
@@ -99,12 +115,8 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
     )
 
 
-def alert_problems(alerts: Alerts, names: Collection[str], locations: int) -> Iterator[AlertProblem]:
-    """Yield settings that name no service in ``names``, circular dependencies, and quorums that cannot be reached."""
-    for service, settings in [(None, alerts.default), *alerts.services.items()]:
-        if settings.quorum and settings.quorum > locations:
-            remedy = f"write at most {locations}, or list more locations in canary.zones"
-            yield AlertProblem(service, "quorum", f"there are not {settings.quorum} locations; {remedy}")
+def alert_problems(alerts: Alerts, names: Collection[str]) -> Iterator[AlertProblem]:
+    """Yield settings that name no service in ``names``, and circular dependencies."""
     for service, own in alerts.services.items():
         if service not in names:
             yield AlertProblem(service, "", _unknown_service(service, names))

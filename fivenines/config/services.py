@@ -8,7 +8,7 @@ therefore stored as the objective of a table that has the service's name.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Annotated, Any, Self
 from urllib.parse import urlsplit
 
@@ -16,6 +16,8 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config import RegionName
 from canary.config.checks import Address, HeaderName
+from canary.config.locations import LocationChoice
+from canary.config.tables import endpoint_address
 from canary.kinds.http import HttpCheck
 from canary.kinds.registry import AnyCheck
 from cfa.config.alerts import Line
@@ -24,13 +26,15 @@ from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
-from fivenines.config.short_checks import CHECK_KEYS, UNNAMED, ShortCheck, expand_check
+from canary.kinds.short_checks import CHECK_KEYS, SHARED_OPTIONS, UNNAMED, ShortCheck, expand_check, inheritable_settings
 from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-_OPTIONS = ("excerpt", "follow", "ip", "proxy", "verify", "min_days")
-"""Settings that have the same name in a check. The nearest one that is written wins, even if it is false or null."""
-_CHECK_SETTINGS = ("every", "within", "ca_file", *_OPTIONS, "page_after", "quorum")
+_CHECK_SETTINGS = ("every", "within", "ca_file", *SHARED_OPTIONS, "page_after", "quorum")
+OWN_LOCATION = "local"
+"""The location of the canary that ``fivenines up`` runs for ``services``."""
+ENDPOINT_KEYS = ("table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file")
+"""The keys of a ``dynamodb`` service that its endpoint has too."""
 GLOBAL_OBJECTIVE = 0.99999
 """The availability that the DynamoDB SLA promises for global tables."""
 
@@ -49,12 +53,17 @@ def _expand_service(value: Any) -> Any:
         return {"checks": value}
     if "checks" in value or value.keys().isdisjoint(CHECK_KEYS):
         return value
-    check = {key: value[key] for key in value if key not in Service.model_fields or key == "url"}
+    check = {key: value[key] for key in own_check_keys(value)}
     if check.keys() == {"url"}:
         return value
-    if "table" in value and "dynamodb" not in value:  # a database check has one too
-        check["table"] = value["table"]
     return {key: value[key] for key in value if key not in check} | {"checks": [check]}
+
+
+def own_check_keys(keys: Collection[str]) -> list[str]:
+    """Return those ``keys`` of a service that describe its single check, and not the service."""
+    own = [key for key in keys if key not in _SERVICE_KEYS or key == "url"]
+    has_table = "table" in keys and "dynamodb" not in keys  # a database check has one too
+    return [*own, "table"] if has_table and own != ["url"] else own
 
 
 def _as_list(value: Any) -> Any:
@@ -68,9 +77,7 @@ def _require_mapping(value: Any) -> Any:
 
 
 def _validate_endpoint_url(url: str) -> str:
-    parts = urlsplit(url)
-    if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0 or parts.path.strip("/"):
-        raise ValueError(f"write the endpoint's address, such as https://dynamodb.eu-west-1.amazonaws.com, not {url}")
+    endpoint_address(url)
     return url
 
 
@@ -173,6 +180,8 @@ class Service(Defaults):
         unused = [key for key in _CHECK_SETTINGS if getattr(self, key) != Defaults.model_fields[key].default]
         if unused and not self.all_checks:
             raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
+        if self.locations and not self.all_checks and not self.dynamodb:
+            raise ValueError("from applies to checks and dynamodb, and this service has neither; remove it")
         return self
 
     @property
@@ -201,6 +210,7 @@ class Service(Defaults):
         return {address: zone for zone, addresses in self.zones.items() for address in addresses if zone}
 
 
+_SERVICE_KEYS = {field.alias or name for name, field in Service.model_fields.items()}
 _Service = Annotated[
     Service, BeforeValidator(_expand_service, json_schema_input_type=_CheckInput | list[_CheckInput] | Service)
 ]
@@ -217,12 +227,13 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     for service, definition in services.items():
         if definition.dynamodb:
             name = unique_name(service, names)
-            endpoints.append(_dynamodb_endpoint(definition, definition.dynamodb) | {"name": name, "service": service})
+            own = {"name": name, "service": service, "from": _locations(definition, defaults)}
+            endpoints.append(_dynamodb_endpoint(definition, definition.dynamodb) | own)
         for check in definition.all_checks:
             name = unique_name(check_name(service, check), names)
             checks.append(
                 check.model_dump(mode="json")
-                | {"name": name, "service": service}
+                | {"name": name, "service": service, "from": _locations(check, definition, defaults)}
                 | inherited_settings(check, definition, defaults)
             )
     probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
@@ -240,7 +251,7 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     }
     jobs = {name: definition.heartbeat.settings for name, definition in services.items() if definition.heartbeat}
     return {
-        "canary": {"zones": ["local"], "hosts_per_zone": 1, **probe_settings},
+        "canary": {"zones": [OWN_LOCATION], "hosts_per_zone": 1, **probe_settings},
         "collector": {"history": {"enabled": False}, "service_counters": _service_counters(services)},
         "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}, "jobs": jobs},
     }
@@ -248,31 +259,29 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
 
 def inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -> dict[str, Any]:
     """Return the settings that a check takes from its service or from ``defaults``, unless it sets them itself."""
-    shared = {
+    shared: dict[str, Any] = {
         "cadence_seconds": service.every or defaults.every,
         "deadline_seconds": service.within or defaults.within,
         "ca_file": service.ca_file or defaults.ca_file,
         "addresses": service.addresses,
         "version_header": service.version_header,
     }
-    inherited = {key: value for key, value in shared.items() if not getattr(check, key, True)}
-    for key in (type(check).model_fields.keys() - check.model_fields_set).intersection(_OPTIONS):
+    for key in SHARED_OPTIONS:
         if source := next((source for source in (service, defaults) if key in source.model_fields_set), None):
-            inherited[key] = getattr(source, key)
+            shared[key] = getattr(source, key)
             if key == "proxy":
-                inherited["proxy_password_file"] = source.proxy_password_file
-    if getattr(check, "expects_redirect", False):  # it could never pass if it followed
-        inherited.pop("follow", None)
-    return inherited
+                shared["proxy_password_file"] = source.proxy_password_file
+    names = inheritable_settings(check)
+    return {key: value for key, value in shared.items() if key in names}
+
+
+def _locations(*choices: LocationChoice) -> tuple[str, ...] | None:
+    """Return the first ``from`` that is written."""
+    return next((choice.locations for choice in choices if "locations" in choice.model_fields_set), None)
 
 
 def _dynamodb_endpoint(service: Service, url: str) -> dict[str, Any]:
-    parts = urlsplit(url)
-    tls = parts.scheme == "https"
-    port = parts.port or (443 if tls else 80)
-    copied_fields = {"table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file"}
-    copied = service.model_dump(include=copied_fields)
-    return {"host": parts.hostname, "port": port, "tls": tls, "addresses": service.addresses} | copied
+    return endpoint_address(url) | {"addresses": service.addresses} | service.model_dump(include=set(ENDPOINT_KEYS))
 
 
 def _path_hops(services: Iterable[Service]) -> list[dict[str, str]]:

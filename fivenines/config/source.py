@@ -10,9 +10,9 @@ from fivenines.config.doubts import mistakes
 from fivenines.config.includes import Includes
 from fivenines.config.origin import Origin, Purpose
 from fivenines.config.variable_names import with_check_names
-from fivenines.config.variable_needs import is_needed, stand_ins
-from fivenines.config.variable_secrets import secrets_of
-from fivenines.config.variables import Use, fill_variables
+from fivenines.config.variable_needs import is_needed, probed_elsewhere, stand_ins
+from fivenines_core.io.variable_secrets import secrets_of
+from fivenines_core.io.variables import Use, fill_variables
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_tree import KeyPath
 from fivenines_core.io.yaml_values import SchemaShape, expand_home, values_of
@@ -38,7 +38,9 @@ class Source:
         texts = {path: leaf.text() for path, leaf in self.tree.leaves()} if self._variables.filled else {}
         self._secrets = tuple(secret for use in self._variables.filled for secret in secrets_of(use, texts[use.path]))
         register_secrets(self._secrets)
-        needed = (use for use in self._variables.unset if purpose.needs is None or is_needed(use.path, purpose.needs))
+        self._zone = purpose.zone
+        elsewhere = probed_elsewhere(self.tree, purpose.zone) if self._variables.unset else ()
+        needed = (use for use in self._variables.unset if is_needed(use.path, purpose.needs, elsewhere))
         self.problems = [*map(_unset_message, needed), *mistakes(self.tree)]
 
     def _state_dir(self) -> Path:
@@ -82,6 +84,7 @@ class Source:
             self._secrets,
             tuple(dict.fromkeys(map(without_secrets, all_warnings))),
             tuple(use.message(f"{use.name} is not set here, so this is not checked") for use in self._variables.unset),
+            self._zone,
         )
 
 

@@ -9,8 +9,8 @@ from contextlib import suppress
 from typing import Any
 
 from canary.kinds.registry import KINDS
-from fivenines.config.short_checks import TARGET_KEYS, UNNAMED, expand_check
-from fivenines.config.variables import REFERENCE
+from canary.kinds.short_checks import TARGET_KEYS, UNNAMED, expand_check
+from fivenines_core.io.variables import REFERENCE
 from fivenines_core.io.yaml_tree import Node
 from fivenines_core.io.yaml_values import SchemaShape, values_of
 

@@ -1,29 +1,65 @@
 """Decide which components need a variable, and what stands in for one that this process does not need (shell).
 
 Components on several machines share one file. A canary's machine then lacks the key of a webhook, and the alarm
-engine's machine lacks the passwords of the checks.
+engine's machine lacks the passwords of the checks. No machine needs the variables of a check that only other locations
+run.
 """
 
 from collections.abc import Collection, Iterator
 
+from canary.config import CanaryConfig
 from canary.kinds.registry import KINDS
-from fivenines.config.variables import FREE_KEYS
-from fivenines_core.io.yaml_tree import KeyPath
+from fivenines.config.check_locations import check_locations, endpoint_locations, node_at, written_in
+from fivenines.config.services import OWN_LOCATION
+from fivenines_core.io.variables import FREE_KEYS
+from fivenines_core.io.yaml_tree import KeyPath, Node
 
 COMMANDS = "commands"
 """Stands for ``status`` and the other commands that neither probe nor notify."""
 _STAND_IN_MARK = "unset-variable-"
 
 _SECTIONS = ("cluster", "canary", "collector", "cfa", "console", "traffic")
-_SCHEDULE_KEYS = {"name", "service", "every", "within", "cadence_seconds", "deadline_seconds", "zones", "addresses", "hosts_per_zone"}  # fmt: skip
+_SCHEDULE_KEYS = {"name", "service", "from", "every", "within", "cadence_seconds", "deadline_seconds", "zones", "addresses", "hosts_per_zone"}  # fmt: skip
 """What the alarm engine must know of the checks."""
 _ALERT_KEYS = {"objective", "slow", "page_after", "quorum", "remind", "runbook", "owner", "title", "needs", "heartbeat"}
 
 
-def is_needed(path: KeyPath, sections: Collection[str]) -> bool:
-    """Return True if the setting at ``path`` matters to one of ``sections``, or to :data:`COMMANDS` among them."""
+def is_needed(path: KeyPath, sections: Collection[str] | None, elsewhere: Collection[KeyPath] = ()) -> bool:
+    """Return True if the setting at ``path`` matters to one of ``sections``, or to :data:`COMMANDS` among them.
+
+    None means all sections. No canary of this machine uses the settings under the paths in ``elsewhere``.
+    """
     readers = _readers(path)
-    return readers is None or not readers.isdisjoint(sections)
+    if readers is None:
+        return True
+    if "from" not in path[-2:] and any(path[:length] in elsewhere for length in range(1, len(path) + 1)):
+        readers -= {"canary"}
+    return bool(readers) if sections is None else not readers.isdisjoint(sections)
+
+
+def probed_elsewhere(tree: Node, zone: str | None) -> set[KeyPath]:
+    """Return the paths of the checks, services and defaults that no canary of this machine uses.
+
+    ``zone`` is the only zone whose canary runs here, or None for all of ``canary.zones``.
+    """
+    here, elsewhere, used = {zone} if zone else _own_zones(tree), set[KeyPath](), set[KeyPath]()
+    for location in (*check_locations(tree), *endpoint_locations(tree)):
+        chosen = next((keys["from"] for keys in written_in(tree, location) if "from" in keys), None)
+        runs_here = chosen is None or chosen.is_null or not here.isdisjoint(_names(chosen))
+        is_single = location[-1:] == (0,) and (node := node_at(tree, location[:-1])) and not isinstance(node.value, list)
+        owners = [location[:2], ("defaults",)] if location[0] == "services" else []
+        (used if runs_here else elsewhere).update([location[:-1] if is_single else location, *owners])
+    return elsewhere - used
+
+
+def _own_zones(tree: Node) -> set[str]:
+    if zones := node_at(tree, ("canary", "zones")):
+        return _names(zones)
+    return {OWN_LOCATION} if tree.get("services") else set(CanaryConfig().zones)
+
+
+def _names(node: Node) -> set[str]:
+    return {name.strip() for _, leaf in node.leaves() for name in leaf.text().split(",")}
 
 
 def _readers(path: KeyPath) -> set[str] | None:
@@ -40,7 +76,7 @@ def _readers(path: KeyPath) -> set[str] | None:
             return {"collector"}
         case ("services" | "defaults", key, *_) if key in _ALERT_KEYS:
             return {"cfa", "canary", COMMANDS}
-        case ("services" | "defaults", *_) | ("canary", "checks", *_):
+        case ("services" | "defaults", *_) | ("canary", "checks" | "endpoints", *_):
             return {"canary"} | schedule
         case ("grafana", *_):
             return {"grafana"}

@@ -25,7 +25,11 @@ from fivenines_core.io.yaml_tree import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
 
-SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir", "include"))
+SECTIONS = tuple(
+    name
+    for name, field in Config.model_fields.items()
+    if name not in Watched.model_fields and isinstance(field.default, BaseModel)
+)
 _URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
 _MAY_BE_PATHS = ("collector.history.", "cfa.destinations.", "canary.checks.")
 _MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"}
@@ -48,10 +52,10 @@ def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
 
 
 def check_problems(config: Config, skip: Collection[str] = ()) -> Iterator[str]:
-    """Yield a line for each check that this machine cannot run, unless ``skip`` has it as ``canary.checks.0``."""
-    locations = check_locations(config.origin.tree)
+    """Yield a line for each check that this machine is to run and cannot, unless ``skip`` has ``canary.checks.0``."""
+    locations, skipped = check_locations(config.origin.tree), {*skip, *_probed_elsewhere(config)}
     for index, (check, location) in enumerate(zip(config.canary.checks, locations, strict=False)):
-        if f"canary.checks.{index}" not in skip and (problem := setup_problem(check)):
+        if f"canary.checks.{index}" not in skipped and (problem := setup_problem(check)):
             yield _at(config, location, problem)
 
 
@@ -74,13 +78,15 @@ def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tup
     lines_by_value: dict[Path, dict[str, Node]] = {}
     for keys, leaf in config.origin.tree.leaves():
         lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf
+    elsewhere = _probed_elsewhere(config)
     for section in SECTIONS:
         for setting_key, model, name, value in _walk_settings(getattr(config, section), section):
             key, bad_value = setting_key, value
             try:
                 if isinstance(value, str) and not (config.origin.unset and is_stand_in(value)):
                     _check_text(setting_key, name, value)
-                if section in files_of and not _is_generated_later(value, config):
+                is_local = section in files_of and ".".join(setting_key.split(".")[:3]) not in elsewhere
+                if is_local and not _is_generated_later(value, config):
                     _check_local_file(model, name, value)
             except UnusableFile as error:
                 key, bad_value, problem = (
@@ -95,6 +101,16 @@ def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tup
             lines = lines_by_value.get(Path(bad_value), {key: config.origin.tree})
             key = key if key in lines else next(iter(lines))  # it may be written under services or notify
             yield setting_key, without_secrets(f"{lines[key].file}:{lines[key].line}: {key}: {problem}")
+
+
+def _probed_elsewhere(config: Config) -> set[str]:
+    """Return the keys, such as ``canary.checks.0``, of the checks and endpoints that only other machines probe."""
+    return {
+        f"canary.{key}.{index}"
+        for key in ("checks", "endpoints")
+        for index, target in enumerate(getattr(config.canary, key))
+        if not any(map(target.runs_at, config.own_zones))
+    }
 
 
 def _walk_settings(model: BaseModel, prefix: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:

@@ -13,7 +13,7 @@ from fivenines.config.check_names import Settings
 from fivenines.config.origin import Purpose
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import COMMANDS
-from fivenines.config.variables import escape_variables
+from fivenines_core.io.variables import escape_variables
 from fivenines_core.model.masking import Secret, register_secrets
 
 RESOLVED, GIVEN, VARIABLES = "resolved.json", "given.json", "variables.json"

@@ -16,6 +16,7 @@ _PART = re.compile(r"(\d{0,15}\.\d+|\d{1,15}(?:,\d\d?)?)\s*([A-Za-z]+)\s*")
 """A number and its unit. A comma before three digits is rejected, because ``1,500 ms`` is ambiguous."""
 _DURATION = re.compile(rf"(?:{_PART.pattern})+")
 _RATIO = re.compile(r"(\d+(?:[.,]\d*)?|\.\d+)\s*(%?)")
+_MAX_SECONDS = 366 * 86_400
 
 
 def parse_duration(text: str | float) -> float:
@@ -26,6 +27,15 @@ def parse_duration(text: str | float) -> float:
     if not parts or any(unit == "M" or unit.lower() not in _UNITS for _, unit in parts):  # M: minute or month?
         raise ValueError(f"'{text}' is not a duration; write it like 500ms, 5s, 10m or 1h30m")
     return float(sum(Decimal(number.replace(",", ".")) * _UNITS[unit.lower()] for number, unit in parts))
+
+
+def parse_seconds(value: str | float) -> float:
+    """Parse a duration; a bare number means seconds, even if it is quoted. Raise ValueError if invalid."""
+    is_number = isinstance(value, str) and re.fullmatch(r"\s*[0-9]+(\.[0-9]+)?\s*", value)
+    seconds = float(value) if is_number else parse_duration(value)
+    if not 0 <= seconds <= _MAX_SECONDS:
+        raise ValueError(f"'{value}' is negative or longer than a year; write a duration such as 30s or 5m")
+    return seconds
 
 
 def parse_ratio(value: object) -> float:

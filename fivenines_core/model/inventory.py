@@ -71,7 +71,8 @@ class Inventory:
     ``time_zone`` is the IANA name of the zone in which people read times. ``expects_results`` is false if only jobs
     are monitored, so that no canary runs and the collector has nothing to report. ``joined`` are those of
     ``locations`` whose canaries get their checks from the centre. ``digests`` has the digest of each location's
-    assignment, which its canaries report back once they run it.
+    assignment, which its canaries report back once they run it. ``endpoints`` has the locations that the ``from`` of
+    each DynamoDB endpoint names; empty means all.
     """
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
@@ -81,6 +82,7 @@ class Inventory:
     expects_results: bool = True
     joined: tuple[str, ...] = ()
     digests: Mapping[str, str] = field(default_factory=dict)
+    endpoints: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def locations_of(self, check: MonitoredCheck) -> tuple[str, ...]:
         """Return the existing locations that are to run a check."""

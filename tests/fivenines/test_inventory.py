@@ -86,13 +86,11 @@ def test_a_backtest_policy_changes_the_inventory() -> None:
     [
         ("  b: {url: 'http://b', needs: shpo}", "services.b.needs: there is no service 'shpo'; did you mean 'shop'?"),
         ("  b: {url: 'http://b', needs: b}", "services.b.needs: b needs b, which is a cycle; remove"),
-        ("  b: {url: 'http://b', quorum: 2}", "services.b.quorum: there are not 2 locations"),
         ("  b: {url: 'http://b', every: 0}", "services.b.every: write a duration longer than 0"),
         ("  b: {url: 'http://b', page_after: -1}", "services.b.page_after: '-1' is negative"),
         ("  b: {url: 'http://b', remind: true}", "services.b.remind: write a duration such as 30m or 4h, or off"),
         ("  b: {url: b.example}", "services.b.url: 'b.example' cannot be checked"),
         ("  b: {dynamodb: 'http://b', every: 5s}", "services.b: every applies to checks"),
-        ("defaults: {quorum: 2}", "defaults.quorum: there are not 2 locations"),
         ("defaults: {needs: shop}", "defaults.needs: no such key"),
         ("cfa: {alerts: {services: {x: {quorum: 1}}}}", "cfa.alerts.services.x: there is no service 'x'"),
         ("cfa: {inventory: {}}", "cfa.inventory: fivenines derives this"),

@@ -1,4 +1,4 @@
-"""Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks``.
+"""Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks`` (shell).
 
 A check is a probe that is repeated at an interval. For example, ``tcp://db:5432`` becomes ``{kind: tcp, host: db, port:
 5432}``. The class :class:`ShortCheck` describes the shorthand in the JSON Schema.
@@ -9,8 +9,9 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
+from canary.config.checks import Check
 from canary.kinds.registry import KINDS, expand_shorthand
-from fivenines.config.durations import parse_seconds
+from fivenines_core.io.quantities import parse_seconds
 
 UNNAMED = "unnamed"
 """Placeholder name of a check; it is replaced by one derived from the service's name and the URL's path."""
@@ -19,6 +20,10 @@ TARGET_KEYS = ("url", *(key for kind in KINDS.values() for key in kind.keys))
 """The keys that say what a check probes."""
 CHECK_KEYS = (*TARGET_KEYS, "kind")
 """With one of these keys, a service is itself a check."""
+SHARED_SETTINGS = ("cadence_seconds", "deadline_seconds", "ca_file", "addresses", "version_header")
+"""Settings that a check takes from its service or from ``defaults`` if it has no value for them."""
+SHARED_OPTIONS = ("excerpt", "follow", "ip", "proxy", "verify", "min_days")
+"""Settings of which the nearest one that is written wins, even if it is false or null."""
 
 
 class ShortCheck(BaseModel):
@@ -67,6 +72,17 @@ def expand_check(value: Any) -> dict[str, Any]:
         if shorthand in check:
             check[setting] = _seconds_or_text(check.pop(shorthand))
     return check if "kind" in check else expand_shorthand(check)
+
+
+def inheritable_settings(check: Check) -> set[str]:
+    """Return the names of the settings that the check takes from its service or from ``defaults``."""
+    names = {name for name in SHARED_SETTINGS if not getattr(check, name, True)}
+    names |= (type(check).model_fields.keys() - check.model_fields_set).intersection(SHARED_OPTIONS)
+    if "proxy" in names:
+        names.add("proxy_password_file")
+    if getattr(check, "expects_redirect", False):  # it could never pass if it followed
+        names.discard("follow")
+    return names
 
 
 def _seconds_or_text(value: Any) -> Any:

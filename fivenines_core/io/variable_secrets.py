@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from urllib.parse import unquote
 
-from fivenines.config.variables import FREE_KEYS, Use
+from fivenines_core.io.variables import FREE_KEYS, Use
 from fivenines_core.model.masking import SECRET_NAME, Secret
 
 _POSSIBLE_SECRET = re.compile(r"(?is).{8,}|(?=.*[a-z])(?=.*\d).{3,}")

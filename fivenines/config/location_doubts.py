@@ -1,0 +1,51 @@
+"""Warn of settings that do not fit the locations. None is an error, since a location may be added later (pure)."""
+
+import difflib
+from collections.abc import Iterator
+
+from canary.config.locations import parse_locations
+from cfa.config import CfaConfig
+from fivenines.config.check_locations import node_at
+from fivenines_core.io.validation_errors import locate
+from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.model.inventory import Inventory, MonitoredService
+
+
+def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, ...]) -> Iterator[str]:
+    """Yield a warning for each name in a ``from`` that is none of ``locations``. ``targets`` lead to the checks."""
+    owners = dict.fromkeys([("defaults",), *(path[:2] for path in targets if path[0] == "services"), *targets])
+    for owner in owners:
+        node = node_at(tree, (*owner, "from"))
+        for entry in node.as_list() if node else ():
+            for name in parse_locations(entry.text()):
+                if name not in locations:
+                    yield entry.message((*owner, "from"), _unknown_location(name, locations))
+
+
+def _unknown_location(name: str, locations: tuple[str, ...]) -> str:
+    close = difflib.get_close_matches(name.lower(), locations, n=1)
+    other = f"did you mean '{close[0]}'? Otherwise" if close else f"choose from {', '.join(locations)}, or"
+    return f"there is no location '{name}', so nothing is probed from there; {other} run `fivenines locations add {name}`"
+
+
+def unreachable_quorums(tree: Node, cfa: CfaConfig, locations: tuple[str, ...]) -> Iterator[str]:
+    """Yield a warning for each quorum above the number of locations. The alarm engine then requires all of them."""
+    for name, settings in [(None, cfa.alerts.default), *cfa.alerts.services.items()]:
+        if not settings.quorum:
+            continue
+        count = _most_locations(cfa.inventory.services[name], cfa.inventory) if name else len(locations)
+        if settings.quorum > count > 0:
+            shorthand = ("services", name, "quorum") if name else ("defaults", "quorum")
+            path, node, _ = locate(shorthand, tree)
+            if path != shorthand:
+                path, node, _ = locate(("cfa", "alerts", *(("services", name) if name else ("default",)), "quorum"), tree)
+            yield node.message(
+                path,
+                f"there are not {settings.quorum} locations that probe, so a failure seen by all of them pages; "
+                f"write at most {count}, or add locations",
+            )
+
+
+def _most_locations(service: MonitoredService, inventory: Inventory) -> int:
+    counts = (len(inventory.locations_of(check)) for check in service.checks.values())
+    return max(counts, default=len(inventory.locations))
