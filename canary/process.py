@@ -83,13 +83,15 @@ async def run(
 async def build(config: CanaryConfig, zone: str, ports: Ports) -> "Process":
     """Create all hosts of ``zone`` without starting them. Raises ValueError for unusable settings.
 
+    They get only the checks and endpoints of their zone, and idle if there are none.
+
     The only socket opened here is the loopback echo server that the hosts use to test their own network.
     """
     if zone not in config.zones:
         raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
     loopback = await serve_loopback()
     try:
-        return Process(config, zone, loopback, ports)
+        return Process(config.share_of(zone), zone, loopback, ports)
     except BaseException:
         loopback[0].close()
         raise
@@ -99,8 +101,6 @@ class Process:
     """The hosts of one zone and the components they share. Create it with :func:`build`."""
 
     def __init__(self, config: CanaryConfig, zone: str, loopback: tuple[asyncio.Server, int], ports: Ports) -> None:
-        if not config.endpoints and not config.checks:
-            raise ValueError("canary.endpoints and canary.checks are empty: name something to ask")
         if not config.collectors and config.jetstream is None:
             raise ValueError("canary.collectors is empty: name at least one collector to report to")
         self._config = config

@@ -79,7 +79,7 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
 
     Example: fivenines canary run --zone az1 --config fivenines.yaml
     """
-    reloader = _make_reloader(config, "canary")
+    reloader = _make_reloader(config, "canary", zone)
     _check_zone(zone, reloader.config.canary.zones)
     if not reloader.config.canary.endpoints and not reloader.config.canary.checks:
         fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
@@ -114,13 +114,13 @@ def run_console(config: ConfigOption = None) -> None:
     _serve("console", _make_reloader(config, "console"), None)
 
 
-def _make_reloader(path: Path | None, section: str) -> Reloader:
+def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> Reloader:
     """Load the configuration, with the variables that ``section`` needs, and return a reloader for it.
 
     A file given with ``--config`` is used as written. Without that option, the addresses and secrets that an earlier
     ``fivenines up`` filled in are used too.
     """
-    purpose = Purpose((section,), None if path else saved_variables)
+    purpose = Purpose((section,), None if path else saved_variables, zone)
     config = load_config_or_exit(path, purpose=purpose)
     print_warnings(config.origin.warnings)
     if path is None:

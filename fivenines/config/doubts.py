@@ -5,8 +5,8 @@ from collections.abc import Iterator
 
 from canary.web.shorthand import is_quoted_status
 from cfa.config import CfaConfig
-from fivenines_core.io.variables import is_literal
 from fivenines_core.io.validation_errors import locate, written_key
+from fivenines_core.io.variables import is_literal
 from fivenines_core.io.yaml_tree import KeyPath, Node
 
 MAX_BARE_TIMEOUT_SECONDS = 120

@@ -5,7 +5,6 @@ from fivenines_core.io.quantities import parse_duration, parse_seconds
 __all__ = ["parse_duration", "parse_duration_range", "parse_seconds"]
 
 
-
 def parse_duration_range(text: str | float | list[float] | tuple[float, float]) -> tuple[float, float]:
     """Parse ``5s..25s`` to (shortest, longest) in seconds; one duration is both. Raise ValueError if invalid."""
     if isinstance(text, list | tuple) and len(text) == 2:

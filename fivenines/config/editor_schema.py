@@ -4,8 +4,8 @@ from collections import defaultdict
 from typing import Any
 
 from canary.kinds.registry import KINDS
-from fivenines.config.services import Service
 from canary.kinds.short_checks import ShortCheck
+from fivenines.config.services import Service
 from fivenines_core.io.yaml_values import Schema
 
 _VARIABLE = {"type": "string", "pattern": r"\$\{"}

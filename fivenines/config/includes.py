@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from fivenines_core.io.variables import fill_variables
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
+from fivenines_core.io.variables import fill_variables
 from fivenines_core.io.yaml_tree import KeyPath, Node, parse_document
 from fivenines_core.io.yaml_values import expand_home
 

@@ -25,7 +25,9 @@ def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, 
 def _unknown_location(name: str, locations: tuple[str, ...]) -> str:
     close = difflib.get_close_matches(name.lower(), locations, n=1)
     other = f"did you mean '{close[0]}'? Otherwise" if close else f"choose from {', '.join(locations)}, or"
-    return f"there is no location '{name}', so nothing is probed from there; {other} run `fivenines locations add {name}`"
+    return (
+        f"there is no location '{name}', so nothing is probed from there; {other} run `fivenines locations add {name}`"
+    )
 
 
 def unreachable_quorums(tree: Node, cfa: CfaConfig, locations: tuple[str, ...]) -> Iterator[str]:
@@ -38,7 +40,9 @@ def unreachable_quorums(tree: Node, cfa: CfaConfig, locations: tuple[str, ...]) 
             shorthand = ("services", name, "quorum") if name else ("defaults", "quorum")
             path, node, _ = locate(shorthand, tree)
             if path != shorthand:
-                path, node, _ = locate(("cfa", "alerts", *(("services", name) if name else ("default",)), "quorum"), tree)
+                path, node, _ = locate(
+                    ("cfa", "alerts", *(("services", name) if name else ("default",)), "quorum"), tree
+                )
             yield node.message(
                 path,
                 f"there are not {settings.quorum} locations that probe, so a failure seen by all of them pages; "

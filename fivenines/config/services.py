@@ -20,13 +20,20 @@ from canary.config.locations import LocationChoice
 from canary.config.tables import endpoint_address
 from canary.kinds.http import HttpCheck
 from canary.kinds.registry import AnyCheck
+from canary.kinds.short_checks import (
+    CHECK_KEYS,
+    SHARED_OPTIONS,
+    UNNAMED,
+    ShortCheck,
+    expand_check,
+    inheritable_settings,
+)
 from cfa.config.alerts import Line
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.defaults import Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
-from canary.kinds.short_checks import CHECK_KEYS, SHARED_OPTIONS, UNNAMED, ShortCheck, expand_check, inheritable_settings
 from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")

@@ -46,7 +46,9 @@ def probed_elsewhere(tree: Node, zone: str | None) -> set[KeyPath]:
     for location in (*check_locations(tree), *endpoint_locations(tree)):
         chosen = next((keys["from"] for keys in written_in(tree, location) if "from" in keys), None)
         runs_here = chosen is None or chosen.is_null or not here.isdisjoint(_names(chosen))
-        is_single = location[-1:] == (0,) and (node := node_at(tree, location[:-1])) and not isinstance(node.value, list)
+        is_single = (
+            location[-1:] == (0,) and (node := node_at(tree, location[:-1])) and not isinstance(node.value, list)
+        )
         owners = [location[:2], ("defaults",)] if location[0] == "services" else []
         (used if runs_here else elsewhere).update([location[:-1] if is_single else location, *owners])
     return elsewhere - used

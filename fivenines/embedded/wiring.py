@@ -95,9 +95,10 @@ def _required_cells(canary: CanaryConfig, rare_operations: Collection[str]) -> i
     """Count the cells that must have a result before the alarm engine reports that it is ready.
 
     A cell is one combination of zone, endpoint, operation and connection type that the canaries probe. Cells of rarely
-    probed operations are not counted, so that startup does not wait for them.
+    probed operations are not counted, so that startup does not wait for them. Nor does it wait for joined locations.
     """
-    return len(canary.zones) * sum(cell.operation.value not in rare_operations for cell in cells(canary))
+    shares = (canary.share_of(zone) for zone in canary.zones)
+    return sum(cell.operation.value not in rare_operations for share in shares for cell in cells(share))
 
 
 def _rare_operations(canary: CanaryConfig) -> dict[str, float]:
@@ -158,7 +159,10 @@ def _canary_config(config: Config, topology: Topology, state_dir: Path) -> Canar
     """Return the ``canary`` section, using the bundled name server only for the bundled store's domain."""
     canary = _fill_defaults(config.canary, _canary_values(config, topology, state_dir))
     domain_resolvers = {config.cluster.domain: str(topology.dns), **canary.domain_resolvers}
-    return canary.model_copy(update={"domain_resolvers": domain_resolvers})
+    endpoints = config.canary.endpoints or tuple(  # joined locations cannot reach the bundled store
+        endpoint.model_copy(update={"locations": canary.zones}) for endpoint in canary.endpoints
+    )
+    return canary.model_copy(update={"domain_resolvers": domain_resolvers, "endpoints": endpoints})
 
 
 def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[str, Any]:
