@@ -68,7 +68,7 @@ class ConfirmationApi(Collector):
         router.add_get("/v1/asks", self._get)
 
     async def _get(self, request: web.Request) -> web.Response:
-        after, wait = _parse_number(request, "after"), min(_parse_number(request, "wait") or 0, WAIT_SECONDS_MAX)
+        after, wait = parse_number(request, "after"), min(parse_number(request, "wait") or 0, WAIT_SECONDS_MAX)
         pending = self._request_board.list_after(
             self._request_board.last if after is None else int(after), self._clock()
         )
@@ -82,7 +82,8 @@ class ConfirmationApi(Collector):
         return json_response(pending)
 
 
-def _parse_number(request: web.Request, name: str) -> float | None:
+def parse_number(request: web.Request, name: str) -> float | None:
+    """Return a query parameter that is a number from 0 on, or None if it is absent; raises :class:`QueryError`."""
     text = request.query.get(name)
     if text is None:
         return None

@@ -1,0 +1,119 @@
+"""Pydantic model of the ``gateway`` section of ``fivenines.yaml``: the port that joined canaries dial (pure)."""
+
+import ipaddress
+import re
+from pathlib import Path
+from typing import NamedTuple, Self
+from urllib.parse import urlsplit
+
+from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
+
+DEFAULT_PORT = 8443
+_LISTEN = re.compile(r"(?:(?:\[(?P<ipv6>[^\]]+)\]|(?P<host>[\w.-]*|\*)):)?(?P<port>\d{1,5})", re.ASCII)
+
+
+class ListenAddress(NamedTuple):
+    """An address to listen on. An empty ``host`` means all addresses of the machine."""
+
+    host: str
+    port: int
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Parse ``PORT``, ``:PORT``, ``HOST:PORT`` or ``[IPV6]:PORT``. Raises ``ValueError``."""
+        match = _LISTEN.fullmatch(text.strip())
+        if match is None or not 0 < int(match["port"]) < 65536:
+            raise ValueError(f"write PORT or HOST:PORT, such as 8443, 10.0.0.5:8443 or [::]:8443, not {text!r}")
+        host = str(ipaddress.IPv6Address(match["ipv6"])) if match["ipv6"] else match["host"] or ""
+        return cls(host.strip("*"), int(match["port"]))
+
+    @property
+    def is_wildcard(self) -> bool:
+        """True if the host is not one address that a client could dial."""
+        return self.host in ("", "0.0.0.0", "::")  # noqa: S104 -- a comparison
+
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+class GatewayConfig(BaseModel):
+    """The centre's TLS port, from which joined canaries get their checks and to which they send their results."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    listen: str | None = Field(
+        None,
+        description="The address to listen on: PORT for all addresses of this machine, or HOST:PORT. If unset, "
+        "`fivenines up` opens no port for other locations.",
+    )
+    url: str | None = Field(
+        None,
+        description="The address at which canaries reach this gateway, such as https://mon.example:8443. Defaults "
+        "to the listening address, or this machine's host name.",
+    )
+    data_dir: Path | None = Field(
+        None,
+        description="The folder for the list of locations and the generated certificate. Defaults to the folder "
+        "`gateway` in state_dir.",
+    )
+    certificate_file: Path | None = Field(
+        None,
+        description="Your own certificate, with its chain. If unset, the gateway generates one, which the tokens pin.",
+    )
+    key_file: Path | None = Field(None, description="The private key of certificate_file.")
+    tls: bool = Field(
+        True,
+        description="If false, the gateway serves plain HTTP to a proxy that terminates TLS with a certificate that "
+        "the canaries trust. Requires url.",
+    )
+    collector: str | None = Field(
+        None,
+        description="The URL of the one collector that receives the results. Defaults to the address in the "
+        "`collector` section, whose token_file is used in either case.",
+    )
+    peer: str | None = Field(
+        None,
+        description="In a pair, the URL of the other machine's gateway. The two share their locations, and canaries "
+        "report to either. Both need the same token in collector.token_file.",
+    )
+    connections_max: int = Field(
+        1024,
+        ge=1,
+        description="The maximum number of open connections; each canary host holds three. At the limit, an idle "
+        "connection is closed to make room.",
+    )
+
+    @field_validator("listen", mode="before")
+    @classmethod
+    def _check_listen(cls, value: object) -> str | None:
+        return None if value is None else str(ListenAddress.parse(str(value)))
+
+    @field_validator("url", "peer")
+    @classmethod
+    def _check_https(cls, url: str | None, info: ValidationInfo) -> str | None:
+        if url is None:
+            return None
+        url = url.strip() if "://" in url else f"https://{url.strip()}"
+        parts = urlsplit(url)
+        if parts.scheme != "https" or not parts.hostname or parts.port == 0 or re.search(r"[\s@?#]", url):
+            raise ValueError(f"write the {info.field_name} as https://HOST:PORT, such as https://mon.example:8443")
+        return url.rstrip("/")
+
+    @model_validator(mode="after")
+    def _check_tls(self) -> Self:
+        if (self.certificate_file is None) != (self.key_file is None):
+            raise ValueError("certificate_file and key_file belong together")
+        if not self.tls and self.url is None:
+            raise ValueError("tls: false needs url, the https address of the proxy in front of the gateway")
+        if not self.tls and self.certificate_file is not None:
+            raise ValueError("with tls: false the certificate belongs to the proxy; remove certificate_file")
+        return self
+
+    @property
+    def address(self) -> ListenAddress:
+        """The address to listen on; without ``listen``, the default port on all addresses."""
+        return ListenAddress.parse(self.listen or str(DEFAULT_PORT))
+
+    def folder(self, state_dir: Path) -> Path:
+        """Return the gateway's folder."""
+        return self.data_dir or state_dir / "gateway"

@@ -1,0 +1,85 @@
+"""Hold what the gateway hands out, assignments and confirmation requests, and wake the polls that wait (shell)."""
+
+import asyncio
+import contextlib
+import time
+from collections import deque
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from itertools import takewhile
+
+from collector.api.confirmation_requests import CELLS_MAX, OLD_SECONDS, PAGE_SIZE
+from fivenines_core.wire.assignment import Assignment
+from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
+
+
+class Signal:
+    """Wakes all tasks that are waiting at the moment."""
+
+    def __init__(self) -> None:
+        self._event = asyncio.Event()
+
+    def fire(self) -> None:
+        """Wake the waiting tasks."""
+        event, self._event = self._event, asyncio.Event()
+        event.set()
+
+    async def wait(self, seconds: float) -> None:
+        """Wait for the signal, or for ``seconds``."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._event.wait()
+
+
+@dataclass(frozen=True, slots=True)
+class Workload:
+    """A location's assignment, and the names of the checks and endpoints in it."""
+
+    assignment: Assignment
+    endpoints: frozenset[str]
+
+
+class AssignmentBoard:
+    """The workload of each joined location. A reload replaces them here, so that no connection is closed for it.
+
+    ``zones`` are the locations that are configured rather than joined.
+    """
+
+    def __init__(self) -> None:
+        self.workloads: Mapping[str, Workload] = {}
+        self.zones: tuple[str, ...] = ()
+        self.changed = Signal()
+
+    def publish(self, workloads: Mapping[str, Workload], zones: tuple[str, ...]) -> None:
+        """Replace all workloads."""
+        self.workloads, self.zones = workloads, zones
+        self.changed.fire()
+
+
+class ConfirmationRelay:
+    """The collector's recent confirmation requests, which one poll fetches for all canaries.
+
+    Canaries follow the relay's own cursor, so a restart of the collector does not concern them.
+    """
+
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self._clock = clock
+        self._recent: deque[tuple[int, float, ConfirmationRequest]] = deque(maxlen=CELLS_MAX)
+        self.cursor = int(time.time() * 1000)
+        self.changed = Signal()
+
+    def add(self, requests: Collection[ConfirmationRequest]) -> None:
+        """Add requests that have just arrived."""
+        for request in requests:
+            self.cursor += 1
+            self._recent.append((self.cursor, self._clock(), request))
+        if requests:
+            self.changed.fire()
+
+    def list_after(self, cursor: int, endpoints: Collection[str]) -> ConfirmationRequests:
+        """Return the first page of the recent requests after ``cursor`` that concern one of ``endpoints``."""
+        oldest = self._clock() - OLD_SECONDS
+        newest_first = takewhile(lambda entry: entry[0] > cursor and entry[1] >= oldest, reversed(self._recent))
+        own = [(number, request) for number, _, request in newest_first if request.endpoint in endpoints][::-1]
+        after = own[PAGE_SIZE - 1][0] if len(own) > PAGE_SIZE else self.cursor
+        return ConfirmationRequests(after, tuple(request for _, request in own[:PAGE_SIZE]))

@@ -1,0 +1,127 @@
+"""Keep the registries of a pair's two gateways equal, and learn the other one's address and pin (shell).
+
+Each gateway posts its state to the other and gets that one's state back. Neither knows the other's certificate at
+first, so TLS cannot authenticate them. Instead both messages are encrypted and authenticated (AES-GCM) with a key
+derived from the collectors' write token, which itself is never sent. A response is bound to its request. A replayed
+request is harmless, because merging an old registry changes nothing, and only responses carry an address.
+"""
+
+import asyncio
+import hmac
+import logging
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+import aiohttp
+import msgspec
+from aiohttp import web
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+from collector.gateway.boards import Signal
+from collector.gateway.folder import CachedRegistry, GatewayFolder
+from collector.gateway.quiet_log import QuietLog
+from collector.gateway.registry import Registry
+from collector.ingest.body import BodyReader
+from fivenines_core.io.responses import RequestRejected
+from fivenines_core.io.secret_file import read_token
+from fivenines_core.wire.assignment import GatewayAddress
+
+logger = logging.getLogger("gateway")
+
+PAIR_PATH = "/v1/pair"
+EXCHANGE_SECONDS = 2.0
+TIMEOUT_SECONDS = 5.0
+MESSAGE_BYTES_MAX = 1024 * 1024
+_NONCE_BYTES = 12
+_REQUEST = b"request"
+_OTHER_TOKEN = "the two gateways have different tokens in collector.token_file; give both machines the same"
+
+
+class _State(msgspec.Struct, frozen=True):
+    """A gateway's registry, its ``gateway.url`` and its certificate's pin."""
+
+    registry: Registry
+    url: str | None
+    pin: str
+
+
+class Pair:
+    """This gateway's side of the exchange. ``identity`` returns its own ``gateway.url`` and pin."""
+
+    def __init__(
+        self, peer_url: str, token_file: Path, folder: GatewayFolder, identity: Callable[[], tuple[str | None, str]]
+    ) -> None:
+        self._peer_url, self._token_file, self._folder, self._identity = peer_url, token_file, folder, identity
+        self._registry = CachedRegistry(folder)
+        self._bodies = BodyReader(MESSAGE_BYTES_MAX, 8 * MESSAGE_BYTES_MAX)
+        self._log = QuietLog()
+        self.peer = folder.read_peer()
+        self.in_step = False
+        """True if the last exchange succeeded, so that this gateway knows every token that the other one does."""
+        self.registry_changed = Signal()
+
+    async def run(self, session: aiohttp.ClientSession) -> None:
+        """Exchange states regularly and after each change of the registry, until cancelled."""
+        while True:
+            try:
+                async with asyncio.timeout(TIMEOUT_SECONDS):
+                    await self._exchange(session)
+            except (aiohttp.ClientError, OSError, ValueError) as error:
+                self.in_step = False
+                problem = str(error) or "no response in time"
+                self._log.warning("peer", f"cannot share locations with the gateway {self._peer_url}: {problem}")
+            await self.registry_changed.wait(EXCHANGE_SECONDS)
+
+    async def _exchange(self, session: aiohttp.ClientSession) -> None:
+        message = self._seal(_REQUEST)
+        async with session.post(self._peer_url + PAIR_PATH, data=message, ssl=False, allow_redirects=False) as response:
+            if response.status != 200:
+                causes = {401: _OTHER_TOKEN, 404: "set gateway.peer on that machine too"}
+                raise ValueError(causes.get(response.status, f"status {response.status}"))
+            sealed = bytearray()
+            async for chunk in response.content.iter_any():
+                sealed += chunk
+                if len(sealed) > MESSAGE_BYTES_MAX:
+                    raise ValueError("its response is too long")
+        state = self._open(bytes(sealed), message[:_NONCE_BYTES])
+        await self._merge(state.registry)
+        if (peer := GatewayAddress(state.url or self._peer_url, state.pin)) != self.peer:
+            await asyncio.to_thread(self._folder.write_peer, peer)
+            self.peer = peer
+        if not self.in_step:
+            logger.info("sharing locations with the gateway %s", self._peer_url)
+        self.in_step = True
+
+    async def handle(self, request: web.Request) -> web.Response:
+        """Merge the other gateway's registry, and respond with this one's state."""
+        message = await self._bodies.read(request, TIMEOUT_SECONDS)
+        try:
+            state = self._open(message, _REQUEST)
+        except ValueError as error:
+            raise RequestRejected(401, "unauthorized", "only the other gateway of the pair may use this") from error
+        try:
+            await self._merge(state.registry)
+        except OSError as error:
+            self._log.warning("merge", f"cannot save the other gateway's locations: {error}")
+            raise RequestRejected(503, "storage_unavailable", "the locations cannot be saved") from error
+        return web.Response(body=self._seal(message[:_NONCE_BYTES]))
+
+    async def _merge(self, other: Registry) -> None:
+        if self._registry().merged(other) != self._registry():
+            await asyncio.to_thread(self._folder.update_registry, lambda registry: registry.merged(other))
+
+    def _cipher(self) -> AESGCM:
+        return AESGCM(hmac.digest(read_token(self._token_file).encode(), b"fivenines gateway pair", "sha256"))
+
+    def _seal(self, context: bytes) -> bytes:
+        nonce, state = os.urandom(_NONCE_BYTES), _State(self._registry(), *self._identity())
+        return nonce + self._cipher().encrypt(nonce, msgspec.json.encode(state), context)
+
+    def _open(self, message: bytes, context: bytes) -> _State:
+        try:
+            plain = self._cipher().decrypt(message[:_NONCE_BYTES], message[_NONCE_BYTES:], context)
+        except InvalidTag:
+            raise ValueError(_OTHER_TOKEN) from None
+        return msgspec.json.decode(plain, type=_State)

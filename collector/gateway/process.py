@@ -1,0 +1,81 @@
+"""Run the gateway: its listener, its poll of the collector, and its exchange with the other gateway (shell)."""
+
+import asyncio
+import logging
+from pathlib import Path
+
+import aiohttp
+
+from collector.config.gateway import GatewayConfig
+from collector.gateway.boards import AssignmentBoard, ConfirmationRelay
+from collector.gateway.certificate import Certificate
+from collector.gateway.folder import CachedRegistry, GatewayFolder
+from collector.gateway.pair import Pair
+from collector.gateway.routes import GatewayApi
+from collector.gateway.upstream import CollectorAddress, Upstream
+from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.listener import ListenerOptions, listening
+
+logger = logging.getLogger("gateway")
+
+REGISTRY_POLL_SECONDS = 0.25
+RETRY_SECONDS = 0.5
+
+
+async def run(
+    config: GatewayConfig,
+    state_dir: Path,
+    collector: CollectorAddress,
+    board: AssignmentBoard,
+    ready: asyncio.Event | None = None,
+) -> None:
+    """Serve the assignments on ``board`` until cancelled. Raises ``OSError`` or ``ValueError`` if it cannot start."""
+    folder = GatewayFolder(config.folder(state_dir))
+    AccessPolicy(Token("collector.token_file", collector.token_file)).load()
+    folder.update_registry(lambda registry: registry)  # from now on, a missing file is a fault and not "no locations"
+    certificate, registry, relay = Certificate(config, folder), CachedRegistry(folder), ConfirmationRelay()
+    pair = None
+    if config.peer is not None:
+        if collector.token_file is None:
+            raise ValueError("gateway.peer needs collector.token_file, with the same token on both machines")
+        pair = Pair(config.peer, collector.token_file, folder, lambda: (config.url, certificate.pin))
+    options = ListenerOptions(
+        connections_max=config.connections_max,
+        tls=certificate.context if config.tls else None,
+        decompress=False,
+        cancel_on_hangup=True,
+    )
+    async with aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar()) as session:
+        upstream = Upstream(collector, session)
+        api = GatewayApi(registry, board, relay, upstream, pair)
+        async with listening(api.build_application(), *config.address, options), asyncio.TaskGroup() as group:
+            with folder.listening_on(config.address):
+                logger.info("gateway listens on %s, for the collector %s", config.address, collector.url)
+                group.create_task(_relay_confirmation_requests(upstream, relay))
+                if pair is not None:
+                    group.create_task(pair.run(session))
+                if ready is not None:
+                    ready.set()
+                await _announce_changes(registry, api, pair)
+
+
+async def _announce_changes(registry: CachedRegistry, api: GatewayApi, pair: Pair | None) -> None:
+    """End the held polls of revoked tokens, and tell the other gateway, whenever the registry changes."""
+    known = registry()
+    while True:
+        await asyncio.sleep(REGISTRY_POLL_SECONDS)
+        if (current := registry()) is not known:
+            known = current
+            api.wake_polls()
+            if pair is not None:
+                pair.registry_changed.fire()
+
+
+async def _relay_confirmation_requests(upstream: Upstream, relay: ConfirmationRelay) -> None:
+    after = 0
+    while True:
+        if (page := await upstream.confirmation_requests(after)) is None:
+            await asyncio.sleep(RETRY_SECONDS)
+        else:
+            relay.add(page.asks)
+            after = page.after

@@ -1,0 +1,83 @@
+"""The registry of joined locations and of the hashes of their secrets (pure).
+
+A removed location stays as a tombstone. So a revoked token can be named as such, and the two gateways of a pair can
+merge their registries in any order: of two entries with one name, the later one wins.
+"""
+
+import hashlib
+import re
+from collections.abc import Collection
+from typing import Self
+
+import msgspec
+
+NAME_LENGTH_MAX = 40
+REVOKED_MAX = 8
+"""Older tokens of a location are still refused, but as unknown rather than as revoked."""
+_NAME = re.compile(r"[A-Za-z0-9]+(?:[._-][A-Za-z0-9]+)*")
+
+
+class Entry(msgspec.Struct, frozen=True, order=True):
+    """One location. ``secret_hash`` is empty once it is removed; ``revoked`` has the hashes of its earlier secrets."""
+
+    changed_at: float
+    secret_hash: str
+    revoked: tuple[str, ...] = ()
+
+
+class Registry(msgspec.Struct, frozen=True):
+    """All locations that were ever added, by name."""
+
+    locations: dict[str, Entry]
+    version: int = 1
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The locations that exist now, sorted."""
+        return tuple(sorted(name for name, entry in self.locations.items() if entry.secret_hash))
+
+    def location_of(self, secret: str) -> str | None:
+        """Return the location whose valid secret this is. Hashes are compared, so timing reveals nothing useful."""
+        presented = hash_of(secret)
+        return next((name for name, entry in self.locations.items() if entry.secret_hash == presented), None)
+
+    def revoked_location_of(self, secret: str) -> str | None:
+        """Return the location whose secret this once was."""
+        presented = hash_of(secret)
+        return next((name for name, entry in self.locations.items() if presented in entry.revoked), None)
+
+    def with_secret(self, name: str, secret: str, now: float) -> Self:
+        """Return a copy in which ``secret`` is the only valid one of the location."""
+        return self._with_hash(name, hash_of(secret), now)
+
+    def without(self, name: str, now: float) -> Self:
+        """Return a copy in which the location is removed."""
+        return self._with_hash(name, "", now)
+
+    def _with_hash(self, name: str, secret_hash: str, now: float) -> Self:
+        old = self.locations.get(name, Entry(0.0, ""))
+        revoked = tuple(filter(None, (*old.revoked, old.secret_hash)))[-REVOKED_MAX:]
+        changed_at = max(now, old.changed_at + 1)  # the old entry may come from a machine whose clock is ahead
+        return type(self)(self.locations | {name: Entry(changed_at, secret_hash, revoked)})
+
+    def merged(self, other: "Registry") -> Self:
+        """Return the union of both registries, with the later entry of each location."""
+        newer = {name: max(entry, self.locations.get(name, entry)) for name, entry in other.locations.items()}
+        return type(self)(self.locations | newer)
+
+
+def hash_of(secret: str) -> str:
+    """Return the hash that is stored for a secret. Secrets have 192 random bits, so it needs no salt."""
+    return hashlib.sha256(secret.encode(errors="replace")).hexdigest()
+
+
+def name_problem(name: str, taken: Collection[str]) -> str | None:
+    """Return why ``name`` cannot be a new location beside those in ``taken``, or None if it can."""
+    if len(name) > NAME_LENGTH_MAX or not _NAME.fullmatch(name):
+        return (
+            f"{name!r} cannot be a location's name. Use up to {NAME_LENGTH_MAX} letters and digits, with single "
+            "dots, hyphens or underscores between them, such as eu-west-1a."
+        )
+    if similar := next((other for other in taken if other != name and other.lower() == name.lower()), None):
+        return f"There is a location {similar} already. Choose a name that differs by more than case."
+    return None
