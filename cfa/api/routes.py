@@ -18,6 +18,7 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.gate import GateApi
+from cfa.api.locations import LocationsApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.operators import OperatorApi
 from cfa.api.parameters import parse_timestamp
@@ -85,6 +86,7 @@ class Api:
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
         app.router.add_get("/v1/gate", self.gate.get)
+        app.router.add_get("/v1/locations", LocationsApi(self._engine).get)
         self.services.add_routes(app.router)
         self.operators.add_routes(app.router)
         PingApi(self._engine.config.jobs, self._engine.pings).add_routes(app.router)

@@ -32,6 +32,7 @@ from cfa.config.policy import (
     STABLE_PAGE_SECONDS,
 )
 from cfa.detectors.counters.views import slow_to_detect_tables
+from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.scan import Explanation, ScopeScan
@@ -47,6 +48,7 @@ from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.evidence import shared_threshold
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.ping import Ping
 from fivenines_core.wire.series import FeedEntry
@@ -85,6 +87,7 @@ class Evaluator(EvaluatorState):
             *self._update_blindness(self.at),
             *self._evaluate(),
             *self._evaluate_checks(entry),
+            *(self.fleet.step(entry, self.feed_at) if entry.vantage is Vantage.CANARY else ()),
             *self._run_simple_detectors(),
         ]
         return self._triage([*early_events, *events, *self._resolve_removed()], self.at)
@@ -184,6 +187,7 @@ class Evaluator(EvaluatorState):
         if events:
             self._reset_after_close()
         events += self.checks.resolve(incident_id, reason, self.at)
+        events += self.fleet.resolve(incident_id, reason, self.at)
         events += self.jobs.resolve(incident_id, reason, self.at)
         for key in [key for key, incident in self.rule_incidents.open.items() if incident.id == incident_id]:
             events += self.rule_incidents.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
@@ -203,6 +207,7 @@ class Evaluator(EvaluatorState):
         ]
         incidents += [
             *self.checks.incidents(),
+            *self.fleet.incidents(),
             *self.jobs.open.values(),
             *self.jobs.closed.values(),
             *self.rule_incidents.open.values(),
@@ -242,6 +247,10 @@ class Evaluator(EvaluatorState):
         is_failing = self.canaries.open or self.checks.groups.state.open or self.jobs.open
         state = "INSUFFICIENT_DATA" if blind else "ALARM" if is_failing else "OK"
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
+
+    def locations(self, at: float) -> Fleet:
+        """Return the body of ``GET /v1/locations``."""
+        return fleet_status(self.fleet, self.config.inventory, max(at, self.at))
 
     def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
         """Return the status's ``availability`` section: the rolling windows of each scope, for reads and writes."""

@@ -19,6 +19,7 @@ from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
+from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.rules.archive import StalledArchiveDetector
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
 from cfa.detectors.rules.jobs import JobDetector
@@ -51,6 +52,7 @@ class EvaluatorState:
     Detectors:
     * ``canaries``: opens incidents from failed probes of DynamoDB tables.
     * ``checks``: opens incidents from the results of checks, for one service at a time.
+    * ``fleet``: opens tickets about the canaries' locations.
     * ``jobs``: opens incidents from the pings that jobs send, or fail to send.
     * ``counters`` and ``slow``: open incidents from the failed and the slow requests that servers and customers count.
     * ``triage``: applies silences, maintenance windows and acknowledgements to the incidents of all detectors.
@@ -80,6 +82,7 @@ class EvaluatorState:
         counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._widen_scope, self._causes, self._is_failing, config.inventory)
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
+        self.fleet = FleetDetector(config, self._paged_zones)
         routes = Routes.from_config(config.destinations, config.routes)
         self.jobs = JobDetector(config.inventory, self.triage, lambda page: routes.destinations_for(page, "page"))
         self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
@@ -108,6 +111,11 @@ class EvaluatorState:
     def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
         return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
+
+    def _paged_zones(self) -> set[str]:
+        """Return the zones that are the scope of an open page."""
+        incidents = (triaged.incident for triaged in self.triage.incidents.values() if triaged.told)
+        return {incident.scope["zone"] for incident in incidents if "zone" in incident.scope}
 
     def _is_failing(self, incident: Incident, since: float) -> bool:
         if incident.job:

@@ -25,8 +25,8 @@ from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Vantage
 
-VERSION = 11
-OLDER_VERSIONS = (5, 6, 7, 8, 9, 10)
+VERSION = 12
+OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11)
 """Older snapshot versions that can still be read."""
 LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
 """The two request-counter detectors of versions up to 7: snapshot key → (incident key, source of the counts)."""
@@ -46,7 +46,7 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
         **{name: getattr(evaluator.statistics, name) for name in ("windows", "matrix", "evidence", "attempts")},
-        **{name: getattr(evaluator, name) for name in ("servers", "versions", "checks", "jobs")},
+        **{name: getattr(evaluator, name) for name in ("servers", "versions", "checks", "jobs", "fleet")},
         "joins": evaluator.request_outcomes,
         "others": evaluator.rule_incidents,
         "durability": evaluator.stalled_archive,
@@ -92,6 +92,8 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
         _load_state(evaluator, _upgrade(state))
         if version <= 10:
             move_check_incidents(evaluator)
+        if version <= 11:
+            evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 
@@ -116,7 +118,7 @@ def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
     Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
-    state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}, "checks": {}, "jobs": {}} | state
+    state = {name: {} for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet")} | state
     state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], max(state["heard_at"].values(), default=0.0)))
     state = state if state["version"] > 5 else _upgrade_from_v5(state)
     return state if state["version"] > 6 else _upgrade_from_v6(state)

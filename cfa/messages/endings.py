@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.messages.description import Description, Situation
 from fivenines_core.model.formatting import duration
@@ -9,7 +10,7 @@ from fivenines_core.model.formatting import duration
 _MEASURED = frozenset(
     {
         *("recovered", "quiet", "blip", "certificate_renewed", "replica_fresh_again"),
-        *("canaries_heard_again", "canaries_accepted_again"),
+        *("canaries_heard_again", "canaries_accepted_again", LOCATION_RECOVERED),
         *("destination_works_again", "task_works_again", "fire_drill_in_time"),
     }
 )
@@ -45,6 +46,9 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
     if incident.closed_reason == "learned_late":
         lead = f"From {began} to {ended}. The results arrived only after it had recovered."
         return Ending(f"{subject} {'were' if len(incident.affected) > 1 else 'was'} down for {lasted}", lead)
+    if incident.closed_reason == LOCATION_REMOVED:
+        lead = f"It began at {began}. Nothing is probed from there any more."
+        return Ending(f"{subject}: removed after {lasted}", lead, ("check that other locations run its checks",))
     if incident.closed_reason in _MEASURED:
         return Ending(f"{subject}: {description.recovery} after {lasted}", f"It lasted from {began} to {ended}.")
     by = next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)

@@ -2,12 +2,14 @@
 
 from collections.abc import Callable
 
+from cfa.incidents.fleet_reasons import FLEET_REASONS
 from cfa.incidents.incident import Incident
 from cfa.messages import monitoring, risks
 from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
 from cfa.messages.description import Description, Situation
 from cfa.messages.jobs import describe_job
+from cfa.messages.locations import describe_locations
 from cfa.messages.store import describe_store
 from fivenines_core.model.inventory import Inventory
 
@@ -19,6 +21,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.is_internal and "fire_drill" in incident.scope, monitoring.describe_late_test),
     (lambda incident: incident.is_internal, monitoring.describe_task),
     (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
+    (lambda incident: incident.reason in FLEET_REASONS, describe_locations),
     (lambda incident: incident.category == "monitoring", monitoring.describe_silence),
     (lambda incident: incident.category == "durability", risks.describe_archive),
     (lambda incident: incident.category == "latency", describe_slowness),

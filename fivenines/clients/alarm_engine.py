@@ -12,9 +12,12 @@ import urllib.parse
 import urllib.request
 from typing import Any, Self
 
+import msgspec
+
 from cfa.config import CfaConfig
 from dashboards.console.banner import JUST_CLOSED_SECONDS
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.wire.fleet import Fleet
 
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
@@ -81,6 +84,10 @@ class AlarmEngineClient:
     def service(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""
         return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
+
+    def locations(self) -> Fleet:
+        """Return ``GET /v1/locations``; raise :class:`RequestRejected` if the engine is a standby or too old."""
+        return msgspec.convert(self._get("/v1/locations"), Fleet)
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
         """Return the deployment decision of ``GET /v1/gate``; raise :class:`RequestRejected` if the query is invalid."""

@@ -67,13 +67,13 @@ class Story:
                 self.deliver(location, self.readings(self.second, location, rule))
             self.second += step
 
-    def readings(self, second: int, location: str, rule: Rule) -> list[Reading]:
+    def readings(self, second: int, location: str, rule: Rule, phase: int = 0) -> list[Reading]:
         """Return one location's results of one second."""
         probes = [
             Probe(second, service.name, check.id, location)
             for service in self.config.cfa.inventory.services.values()
             for check in service.checks.values()
-            if second % check.interval_seconds == 0
+            if (second - phase) % check.interval_seconds == 0
         ]
         return [self._reading(probe, fails) for probe in probes if (fails := rule(probe)) is not None]
 

@@ -1,0 +1,202 @@
+"""Turn the problems of locations into tickets (pure).
+
+A problem gets a ticket once it has lasted, counting only time in which some canary reported: while the centre is away,
+or all locations are silent, none of them is to blame. Problems of one kind that begin together have one cause, and
+share a ticket. A ticket closes only when reports show that all its problems are over, or their subjects were removed.
+"""
+
+from collections.abc import Callable, Collection, Mapping
+from typing import Any
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
+from cfa.detectors.fleet.assessment import FleetAssessment, Problem
+from cfa.detectors.fleet.location import CanaryHost, Location
+from cfa.detectors.fleet.ticket import ticket_details
+from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, FleetReason
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.lifecycle import (
+    AlarmSignal,
+    AlarmState,
+    Detection,
+    IncidentDetails,
+    apply_detection,
+    close_incident,
+    open_incident,
+)
+from fivenines_core.wire.series import FeedEntry
+
+EVALUATION_SECONDS = 1.0
+GRACE_SECONDS = 60.0
+FIRST_REPORT_SECONDS = 600.0
+"""The time for setting up the canary of a new location."""
+SAME_CAUSE_SECONDS = 20.0
+RECOVERY_SECONDS = 10.0
+"""A location must go on reporting without a problem for this long. One batch from a spool proves nothing."""
+
+
+class TrackedProblem(msgspec.Struct):
+    """A problem whose grace period runs from ``counted_from``, or that belongs to the incident ``ticket``.
+
+    If an operator has resolved that ticket, the problem is ignored until it is over. ``absent_since`` is the start of
+    its recovery, and ``end_reason`` is set once it has ended.
+    """
+
+    problem: Problem
+    counted_from: float
+    ticket: str | None = None
+    absent_since: float | None = None
+    end_reason: str | None = None
+
+
+class Ticket(msgspec.Struct):
+    """An open incident, and those of its problems that have ended."""
+
+    incident: Incident
+    ended: list[TrackedProblem] = []
+
+
+class FleetState(msgspec.Struct):
+    """Everything that a snapshot stores. ``watched_since`` is the end of the latest time without any canary."""
+
+    locations: dict[str, Location] = {}
+    problems: dict[str, TrackedProblem] = {}
+    open: dict[str, Ticket] = {}
+    closed: list[Incident] = []
+    reported_at: float = 0.0
+    evaluated_at: float = 0.0
+    watched_since: float = 0.0
+
+
+class FleetDetector:
+    """The detector for the locations in the inventory. ``paged_zones`` returns the zones that have an open page."""
+
+    def __init__(self, config: CfaConfig, paged_zones: Callable[[], Collection[str]]) -> None:
+        self._config, self._paged_zones = config, paged_zones
+        self.load({})
+
+    def step(self, entry: FeedEntry, at: float) -> list[IncidentEvent]:
+        """Apply the entry of a canary host, trusted or not, and return the resulting incident events."""
+        state, names = self._state, self._config.inventory.locations
+        if at - state.reported_at > BLIND_SECONDS:
+            state.watched_since = at
+        state.reported_at = at
+        if len(self.locations) != len(names):
+            self.locations |= {name: Location(at) for name in names if name not in self.locations}
+        if entry.zone in self.locations:
+            self.locations[entry.zone].ingest(entry, at)
+        if at - state.evaluated_at < EVALUATION_SECONDS:
+            return []
+        state.evaluated_at = at
+        state.closed = [old for old in state.closed if at - (old.closed_at or 0.0) < KEEP_CLOSED_SECONDS]
+        found = {problem.key: problem for problem in self.assessment.problems(at)}
+        events = self._end_problems(found, at)
+        for key, problem in found.items():
+            state.problems.setdefault(key, TrackedProblem(problem, problem.since)).absent_since = None
+        return events + self._open_tickets(at)
+
+    def _open_tickets(self, at: float) -> list[IncidentEvent]:
+        pending = [tracked for tracked in self._state.problems.values() if tracked.ticket is None]
+        for tracked in pending:
+            restart = at if self._is_explained(tracked.problem, at) else self._state.watched_since
+            tracked.counted_from = max(tracked.counted_from, restart)
+        events: list[IncidentEvent] = []
+        for first in sorted(pending, key=lambda tracked: tracked.counted_from):
+            reason = first.problem.reason
+            grace = FIRST_REPORT_SECONDS if reason is FleetReason.NEVER_REPORTED else GRACE_SECONDS
+            if first.ticket is None and at - first.counted_from >= grace:
+                until = first.counted_from + SAME_CAUSE_SECONDS
+                members = [each for each in pending if each.problem.reason is reason and each.counted_from <= until]
+                events += self._open(reason, [member for member in members if member.ticket is None], at)
+        return events
+
+    def _is_explained(self, problem: Problem, at: float) -> bool:
+        """Return whether a location is silent because its zone is down, and other locations cover its checks."""
+        is_dark = problem.reason is FleetReason.SILENT and problem.location in self._paged_zones()
+        return is_dark and not self.assessment.unwatched(at, problem.location)
+
+    def _open(self, reason: FleetReason, members: list[TrackedProblem], at: float) -> list[IncidentEvent]:
+        events = open_incident(
+            Detection(AlarmSignal.TICKET, reason.value, at, self._details(members, at), reason.value)
+        )
+        incident = events[-1].incident
+        self._state.open[incident.id] = Ticket(incident)
+        for member in members:
+            member.ticket = incident.id
+        return events
+
+    def _details(self, members: list[TrackedProblem], at: float) -> IncidentDetails:
+        return ticket_details([member.problem for member in members], self._config.region, self.assessment, at)
+
+    def _end_problems(self, found: Mapping[str, Problem], at: float) -> list[IncidentEvent]:
+        """Stop tracking the problems that are over, and update or close their tickets."""
+        state, changed = self._state, {}
+        for key, tracked in list(state.problems.items()):
+            if key not in found and (tracked.ticket is None or self._has_ended(tracked, at)):
+                del state.problems[key]
+                if ticket := state.open.get(tracked.ticket or ""):
+                    ticket.ended.append(tracked)
+                    changed[ticket.incident.id] = ticket
+        return [event for ticket in changed.values() for event in self._update(ticket, at)]
+
+    def _has_ended(self, tracked: TrackedProblem, at: float) -> bool:
+        reason = self.assessment.end_reason(tracked.problem, at)
+        tracked.absent_since = (tracked.absent_since or at) if reason else None
+        if reason == LOCATION_RECOVERED and (location := self.locations.get(tracked.problem.location)):
+            steady_since = max(tracked.absent_since or at, location.resumed_at)
+            reason = reason if (location.seen_at or 0.0) - steady_since >= RECOVERY_SECONDS else None
+        tracked.end_reason = reason
+        return reason is not None
+
+    def _update(self, ticket: Ticket, at: float) -> list[IncidentEvent]:
+        """Narrow a ticket to its remaining problems, or close it. It is an all-clear only if all have recovered."""
+        incident = ticket.incident
+        if remaining := [each for each in self._state.problems.values() if each.ticket == incident.id]:
+            detection = Detection(AlarmSignal.NEWS, "scope_changed", at, self._details(remaining, at))
+        else:
+            unmeasured = [each for each in ticket.ended if each.end_reason != LOCATION_RECOVERED]
+            reason = (unmeasured and unmeasured[-1].end_reason) or LOCATION_RECOVERED
+            subjects = [each for each in ticket.ended if each.end_reason == reason]
+            detection = Detection(AlarmSignal.CLEAR, reason, at, self._details(subjects, at))
+        _, events = apply_detection(incident, AlarmState.ALARM, detection)
+        return self._record(events[-1])
+
+    def _record(self, event: IncidentEvent) -> list[IncidentEvent]:
+        incident = self._state.open[event.incident.id].incident = event.incident
+        if incident.state == "closed":
+            self._state.closed.append(self._state.open.pop(incident.id).incident)
+        return [event]
+
+    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
+        """Close a ticket for an operator. There are no events if it is not one of this detector's."""
+        ticket = self._state.open.get(incident_id)
+        return self._record(close_incident(ticket.incident, at, reason)) if ticket else []
+
+    def incidents(self) -> list[Incident]:
+        """Return the open and the recently closed tickets."""
+        return [*(ticket.incident for ticket in self._state.open.values()), *self._state.closed]
+
+    def lasted(self, problem: Problem, at: float) -> float:
+        """Return for how long a problem has been found at every evaluation."""
+        tracked = self._state.problems.get(problem.key)
+        return at - tracked.problem.since if tracked else 0.0
+
+    def adopt(self, zones: Mapping[str, str], last_seen_at: Mapping[str, float]) -> None:
+        """Take over each host's location and latest entry from an older snapshot."""
+        for host, at in sorted(last_seen_at.items(), key=lambda item: item[1]):
+            if zones[host] in self._config.inventory.locations:
+                self.locations[zones[host]] = Location(at, at, at, {host: CanaryHost(at)})
+
+    def state(self) -> FleetState:
+        """Return the state to store in a snapshot."""
+        return self._state
+
+    def load(self, state: Any) -> None:
+        """Restore a decoded :meth:`state`, without the locations that are no longer configured."""
+        self._state, inventory = msgspec.convert(state, FleetState), self._config.inventory
+        self.locations = self._state.locations = {
+            name: location for name, location in self._state.locations.items() if name in inventory.locations
+        }
+        self.assessment = FleetAssessment(inventory, self._config.removed, self.locations)

@@ -1,0 +1,53 @@
+"""Build the details of a ticket from problems of one kind (pure)."""
+
+from collections.abc import Sequence
+
+from cfa.detectors.fleet.assessment import FleetAssessment, Problem
+from cfa.incidents.fleet_reasons import FleetReason
+from cfa.incidents.incident import BlastRadius, FailureExample
+from cfa.incidents.lifecycle import IncidentDetails
+from cfa.messages.locations import headline
+from fivenines_core.model.formatting import time_of_day
+
+MAX_EXAMPLES = 20
+_STOPS_ALL_PROBES = (FleetReason.SILENT, FleetReason.NEVER_REPORTED, FleetReason.UNTRUSTED, FleetReason.CLOCK_WRONG)
+
+
+def ticket_details(problems: Sequence[Problem], region: str, assessment: FleetAssessment, at: float) -> IncidentDetails:
+    """Return a ticket's details. Each location has an example, whose ``host`` is the location's name.
+
+    The blast radius holds the services with a check that nobody probes because of these problems.
+    """
+    problems = sorted(problems, key=lambda problem: (problem.location, problem.check))
+    reason, since = problems[0].reason, min(problem.since for problem in problems)
+    by_location = {problem.location: problem for problem in reversed(problems)}
+    others = [problem for problem in problems if problem is not by_location[problem.location]]
+    shown = [*reversed(by_location.values()), *others][: max(MAX_EXAMPLES, len(by_location))]
+    locations, checks = sorted(filter(None, by_location)), sorted({problem.check for problem in problems} - {""})
+    if reason in _STOPS_ALL_PROBES:
+        services = {service for name in locations for service in assessment.unwatched(at, name).values()}
+    else:
+        services = {service for check, service in assessment.unwatched(at).items() if check in checks}
+    return IncidentDetails(
+        scope={"observer_zone": locations[0]} if len(locations) == 1 else {"region": region},
+        category="monitoring",
+        finding="monitoring_blind" if services else "canaries_in_trouble",
+        operations=(),
+        side="client",
+        first_failure_at=since,
+        summary=f"{headline(reason, locations, checks)}, since {time_of_day(since)} UTC",
+        examples=tuple(map(_example, shown)),
+        checks=tuple(checks),
+        blast_radius=BlastRadius(tables=tuple(sorted(services))),
+    )
+
+
+def _example(problem: Problem) -> FailureExample:
+    return FailureExample(
+        at=problem.since,
+        host=problem.location,
+        reason=problem.reason.value,
+        endpoint=problem.check,
+        operation="",
+        detail=problem.detail or None,
+    )
