@@ -54,6 +54,8 @@ TICK_SECONDS = 1.0
 SNAPSHOT_SECONDS = 5.0
 SNAPSHOT_TIME_FRACTION = 0.02
 """Maximum fraction of time spent on snapshots: large ones are taken less often."""
+SNAPSHOT_BYTES_PER_SECOND = 100_000
+"""Maximum rate at which snapshots are written to the disk."""
 MAX_BACKOFF_SECONDS = 5.0
 YIELD_SECONDS = 0.02
 """Time spent evaluating entries before yielding to the API and the deliveries."""
@@ -392,7 +394,11 @@ class Engine:
             answered=msgspec.json.encode(sorted(self.responding_cells)),
         )
         self._saved_at = self._monotonic()
-        self._save_period = max(SNAPSHOT_SECONDS, (self._saved_at - began) / SNAPSHOT_TIME_FRACTION)
+        self._save_period = max(
+            SNAPSHOT_SECONDS,
+            (self._saved_at - began) / SNAPSHOT_TIME_FRACTION,
+            len(snapshot.judgement) / SNAPSHOT_BYTES_PER_SECOND,
+        )
         return snapshot
 
     async def _close_orphans(self) -> None:

@@ -212,7 +212,7 @@ class Cube:
         """Return the scopes and paths in index order, to store in a snapshot."""
         return {
             "nodes": [[kind, list(values)] for kind, values in self.nodes],
-            "paths": [list(p) for p in self.paths],
+            "paths": list(self.paths),
         }
 
     def load(self, nodes: list[tuple[str, list[str]]], paths: list[list[str | None]]) -> None:

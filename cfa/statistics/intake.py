@@ -13,6 +13,7 @@ attempt's *path* (its host, endpoint, router and so on) determines its scopes; s
 """
 
 from collections.abc import Iterable
+from typing import Any
 
 import msgspec
 import numpy as np
@@ -26,11 +27,13 @@ from cfa.statistics.cube import NO_NODE, Cube, path_of
 from cfa.statistics.evidence import SequentialTest
 from cfa.statistics.matrix import StatusMatrix
 from cfa.statistics.objective import Objective
-from cfa.statistics.windows import GOOD, KINDS, RollingWindows, sum_by_kind
+from cfa.statistics.windows import GOOD, KINDS, RESOLUTIONS, RollingWindows, sum_by_kind
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
 Counts = NDArray[np.int64]
+MAX_DENSE_NODES = 1_000
+"""With up to this many scopes, updating all of them costs less than selecting those that an entry concerns."""
 
 
 class AttemptGroup(msgspec.Struct, frozen=True):
@@ -44,6 +47,15 @@ class AttemptGroup(msgspec.Struct, frozen=True):
     wrong: int = 0
     failure: Observation | None = None
     confirm: bool = False
+
+
+def _by_bucket(groups: list[AttemptGroup]) -> dict[int, list[AttemptGroup]]:
+    """Sort groups by the start of the windows' shortest bucket into which they fall."""
+    width = RESOLUTIONS[0].seconds
+    buckets: dict[int, list[AttemptGroup]] = {}
+    for group in groups:
+        buckets.setdefault(int(group.at) // width * width, []).append(group)
+    return buckets
 
 
 class CanaryStatistics:
@@ -90,8 +102,8 @@ class CanaryStatistics:
             self._record_attempts(group, entry, now)
         if not trusted:
             return
-        for second in sorted({int(p.at) for p in groups}):
-            self.windows.add(second, self._counts_by_node([p for p in groups if int(p.at) == second]))
+        for start, members in _by_bucket(groups).items():
+            self._add_to_windows(start, members)
         self._update_matrix(entry, readings)
         self._update_evidence([group for group in recent if not self.cube.is_check[group.path_index]], entry.host, now)
 
@@ -185,15 +197,28 @@ class CanaryStatistics:
                 )
             )
 
+    def _add_to_windows(self, at: int, groups: list[AttemptGroup]) -> None:
+        if len(self.cube.nodes) <= MAX_DENSE_NODES:
+            self.windows.add(at, self._counts_by_node(groups))
+            return
+        members = self.cube.membership.take([group.path_index for group in groups], axis=0)
+        nodes = np.unique(members[members != NO_NODE]).astype(np.intp)
+        rows = np.where(members == NO_NODE, NO_NODE, np.searchsorted(nodes, members))
+        self.windows.add(at, self._sum_into_rows(groups, rows, len(nodes)), nodes)
+
     def _counts_by_node(self, groups: list[AttemptGroup]) -> Counts:
         """Sum the groups into an array indexed by scope, side (read, write) and kind (good, bad, excluded)."""
-        counts = np.zeros((len(self.cube.nodes) + 1, 2, KINDS), np.int64)
+        members = self.cube.membership.take([group.path_index for group in groups], axis=0)
+        return self._sum_into_rows(groups, members, len(self.cube.nodes))
+
+    def _sum_into_rows(self, groups: list[AttemptGroup], rows: NDArray[Any], size: int) -> Counts:
+        """Add each group to its ``rows`` of a new array that is indexed by row, side and kind."""
+        counts = np.zeros((size + 1, 2, KINDS), np.int64)
         path_indices, *kinds = zip(*[(p.path_index, p.good, p.bad, p.excluded) for p in groups], strict=True)
-        members = self.cube.membership.take(path_indices, axis=0)
-        flat_indices = (2 * members + self.cube.side.take(path_indices)[:, None]).ravel()
+        flat_indices = (2 * rows + self.cube.side.take(path_indices)[:, None]).ravel()
         for kind, values in enumerate(kinds):
             if any(values):  # add.at is fast only in one dimension
-                np.add.at(counts.reshape(-1, KINDS)[:, kind], flat_indices, np.array(values).repeat(members.shape[1]))
+                np.add.at(counts.reshape(-1, KINDS)[:, kind], flat_indices, np.array(values).repeat(rows.shape[1]))
         return counts[:-1]  # the last row collected the NO_NODE padding
 
     def _update_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:

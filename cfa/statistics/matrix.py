@@ -3,7 +3,10 @@
 A cell of the matrix is one combination of canary zone, endpoint, operation and connection type.
 """
 
-from collections.abc import Iterable, Mapping
+from array import array
+from bisect import bisect_left
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import accumulate
 from typing import Any
 
 import numpy as np
@@ -14,9 +17,13 @@ from cfa.statistics.packing import pack, unpack
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SECONDS = 60
-SLOTS = 64
+OLD_SLOTS = 64
+"""The number of seconds in the dense array that snapshots up to version 11 hold."""
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
+ROW_WIDTH = 1 + LATENCY + BUCKETS
+"""A row holds a cell's index, its four counts and its latency buckets."""
+_NO_LATENCY = (0,) * BUCKETS
 
 RETURN_SECONDS = 15.0
 """The length of silence after which a zone counts as absent; its next result marks its return."""
@@ -27,7 +34,9 @@ Cell = tuple[str, str, str, str]
 
 
 class StatusMatrix:
-    """Counts and latency histograms for each cell, in one-second slots.
+    """Counts and latency histograms for each cell.
+
+    Each second has one row for each result that was added, since most cells have no result in most seconds.
 
     ``rare_operations`` maps rarely probed operations to their interval in seconds. Their cells are not reported as
     missing before a probe is due.
@@ -41,22 +50,22 @@ class StatusMatrix:
         self.last_at: list[float | None] = []
         self._index: dict[Cell, int] = {}
         self._second: int | None = None
-        self._slots: NDArray[np.int32] = np.zeros((SLOTS, 16, LATENCY + BUCKETS), np.int32)
+        self._rows_by_second: dict[int, array[int]] = {}
 
     def advance(self, at: float) -> None:
-        """Advance to ``at`` and clear the slots that get reused; an earlier time is ignored."""
-        second = int(at)
-        if self._second is None:
-            self._second = second
-        for new in range(self._second + 1, min(second, self._second + SLOTS) + 1):
-            self._slots[new % SLOTS] = 0
-        self._second = max(self._second, second)
+        """Advance to ``at`` and drop the results from before the last minute; an earlier time is ignored."""
+        now = int(at)
+        if self._second is None or now > self._second:
+            self._second = now
+            self._rows_by_second = {
+                second: rows for second, rows in self._rows_by_second.items() if second > now - SECONDS
+            }
 
     def set_back(self, seconds: int) -> None:
         """Shift all counts and times ``seconds`` earlier after the clock was set back."""
         if self._second is not None:
             self._second -= seconds
-        self._slots = np.roll(self._slots, -seconds, axis=0)
+        self._rows_by_second = {second - seconds: rows for second, rows in self._rows_by_second.items()}
         self.last_at = [None if at is None else at - seconds for at in self.last_at]
         self._zone_activity = {
             zone: (last - seconds, since - seconds) for zone, (last, since) in self._zone_activity.items()
@@ -69,17 +78,14 @@ class StatusMatrix:
             index = self._index[cell] = len(self.cells)
             self.cells.append(cell)
             self.last_at.append(None)
-            if index >= self._slots.shape[1]:
-                self._slots = np.pad(self._slots, ((0, 0), (0, index), (0, 0)))
         return index
 
     def add(self, cell: int, at: float, counts: tuple[int, int, int, int], latency: tuple[int, ...] = ()) -> None:
         """Add (good, bad, excluded, unobserved) counts for the second ``at``, unless it is more than a minute old."""
         if self._second is None or int(at) <= self._second - SECONDS:
             return
-        row = self._slots[min(int(at), self._second) % SLOTS, cell]
-        values = (*counts, *latency) if len(latency) == BUCKETS else counts
-        row[: len(values)] += np.fromiter(values, np.int64, len(values))
+        rows = self._rows_by_second.setdefault(min(int(at), self._second), array("q"))
+        rows.extend((cell, *counts, *(latency if len(latency) == BUCKETS else _NO_LATENCY)))
         if any(counts[:UNOBSERVED]):
             self.last_at[cell] = max(at, self.last_at[cell] or at)
             self._record_zone_activity(self.cells[cell][0], at)
@@ -105,14 +111,24 @@ class StatusMatrix:
         """Return the status API's ``matrix`` rows sorted by cell, optionally ``only`` for the given cell indices."""
         if self._second is None:
             return []
-        first, last = int(at) - SECONDS + 1, min(self._second, int(at))
-        seconds = [s % SLOTS for s in range(max(first, self._second - SECONDS + 1), last + 1)]
         order = sorted(range(len(self.cells)) if only is None else only, key=self.cells.__getitem__)
-        sums = self._slots[np.ix_(seconds, order)].sum(axis=0)
+        sums = self._sum_minute(int(at), order).tolist()
         return [self._build_row(i, row, allowed, at) for i, row in zip(order, sums, strict=True)]
 
-    def _build_row(self, index: int, sums: NDArray[Any], allowed: float, at: float) -> dict[str, object]:
-        good, bad, excluded, unobserved = (int(x) for x in sums[:LATENCY])
+    def _sum_minute(self, last: int, cells: list[int]) -> NDArray[np.int64]:
+        """Return the counts and latency buckets of each of ``cells`` in the minute that ends with the second ``last``."""
+        positions = np.full(len(self.cells), -1)
+        positions[cells] = np.arange(len(cells))
+        sums = np.zeros((len(cells), ROW_WIDTH - 1), np.int64)
+        for second, flat in self._rows_by_second.items():
+            if last - SECONDS < second <= last:
+                rows = np.array(flat).reshape(-1, ROW_WIDTH)
+                rows = rows[positions[rows[:, 0]] >= 0]
+                np.add.at(sums, positions[rows[:, 0]], rows[:, 1:])
+        return sums
+
+    def _build_row(self, index: int, sums: list[int], allowed: float, at: float) -> dict[str, object]:
+        good, bad, excluded, unobserved = sums[:LATENCY]
         return {
             **dict(zip(("zone", "endpoint", "operation", "connection"), self.cells[index], strict=True)),
             "verdict": str(cell_verdict(good, bad, allowed)),
@@ -134,7 +150,7 @@ class StatusMatrix:
             "last_at": list(self.last_at),
             "heard": self._zone_activity,
             "second": self._second,
-            "slots": pack(self._slots),
+            "rows": [(second, pack(np.array(rows))) for second, rows in sorted(self._rows_by_second.items())],
         }
 
     def load(self, state: dict[str, Any]) -> None:
@@ -142,19 +158,36 @@ class StatusMatrix:
         self.cells = [(z, e, o, c) for z, e, o, c in state["cells"]]
         self._index = {cell: i for i, cell in enumerate(self.cells)}
         self._zone_activity = {zone: (last, since) for zone, (last, since) in state.get("heard", {}).items()}
-        self.last_at, self._second, self._slots = state["last_at"], state["second"], unpack(state["slots"])
+        self.last_at, self._second = state["last_at"], state["second"]
+        if "slots" in state:
+            stored = _rows_of_old_slots(unpack(state["slots"]), self._second or 0)
+        else:
+            stored = {second: unpack(rows) for second, rows in state["rows"]}
+        self._rows_by_second = {second: array("q", rows.ravel().tolist()) for second, rows in stored.items()}
 
 
-def quantile(buckets: NDArray[Any], q: float, bounds: tuple[float, ...] = LATENCY_BOUNDS_MS) -> float | None:
+def _rows_of_old_slots(slots: NDArray[np.int32], now: int) -> dict[int, NDArray[Any]]:
+    """Return the rows by second of a dense array that is indexed by second, cell and column."""
+    rows = {}
+    for second in range(now - SECONDS + 1, now + 1):
+        counts = slots[second % OLD_SLOTS]
+        if (cells := np.flatnonzero(counts.any(axis=1))).size:
+            rows[second] = np.column_stack([cells, counts[cells]])
+    return rows
+
+
+def quantile(
+    buckets: Sequence[int] | NDArray[Any], q: float, bounds: tuple[float, ...] = LATENCY_BOUNDS_MS
+) -> float | None:
     """Return a quantile of a latency histogram in ms, interpolated linearly within its bucket.
 
     An empty histogram gives None, and a quantile beyond the last bound gives that bound.
     """
-    total = int(buckets.sum())
+    cumulative = list(accumulate(buckets))
+    total = int(cumulative[-1])
     if not total:
         return None
-    cumulative = np.cumsum(buckets)
-    k = int(np.searchsorted(cumulative, q * total))
+    k = bisect_left(cumulative, q * total)
     if k >= len(bounds):
         return float(bounds[-1])
     low = bounds[k - 1] if k else 0.0

@@ -8,7 +8,8 @@ A *bucket* holds the counts of one short period. The buckets are stored in three
 that ring's buckets: 10 s for the 5 min window.
 
 Each window also has a running sum. New counts are added to the sum, and a bucket is subtracted when it becomes too old
-for the window. Adding counts and advancing time therefore cost O(scopes), and a query costs O(1).
+for the window. Starting a bucket therefore costs O(scopes), adding counts costs only the scopes that they concern, and a
+query costs O(1).
 """
 
 import datetime as dt
@@ -55,6 +56,8 @@ class RingResolution:
 
 
 RESOLUTIONS = (RingResolution(10, (0, 1, 2)), RingResolution(300, (3, 4)), RingResolution(3_600, (5, 6)))
+BLOCK_SLOTS = 12
+"""A snapshot stores each ring in blocks of this many buckets, and compresses only those that have changed."""
 
 
 class RollingWindows:
@@ -67,12 +70,15 @@ class RollingWindows:
             np.zeros((r.slots, self.capacity, 2, KINDS), np.int32) for r in RESOLUTIONS
         ]
         self.sums: Counts = np.zeros((len(WINDOWS), self.capacity, 2, KINDS), np.int64)
+        self._packed_blocks: dict[tuple[int, int], dict[str, Any]] = {}
+        """The blocks that have not changed since the last snapshot, by ring and number."""
 
     def reserve(self, nodes: int) -> None:
         """Grow the arrays to hold at least ``nodes`` scopes."""
         if nodes <= self.capacity:
             return
-        extra = max(nodes, 2 * self.capacity) - self.capacity
+        extra = max(nodes - self.capacity, self.capacity // 4)
+        self._packed_blocks.clear()
         self._rings = [np.pad(ring, ((0, 0), (0, extra), (0, 0), (0, 0))) for ring in self._rings]
         self.sums = np.pad(self.sums, ((0, 0), (0, extra), (0, 0), (0, 0)))
         self.capacity += extra
@@ -95,6 +101,7 @@ class RollingWindows:
 
     def set_back(self, seconds: int) -> None:
         """Shift all counts ``seconds`` earlier, rounded up to whole buckets, after the clock was set back."""
+        self._packed_blocks.clear()
         for i, resolution in enumerate(RESOLUTIONS):
             now, buckets = self._current_buckets[i], -(-seconds // resolution.seconds)
             if now is not None:
@@ -107,11 +114,21 @@ class RollingWindows:
         for w in resolution.windows:
             leaving = bucket - WINDOWS[w][1] // resolution.seconds
             self.sums[w] -= ring[leaving % resolution.slots]
-        ring[bucket % resolution.slots] = 0
+        self._bucket_to_change(i, bucket).fill(0)
 
-    def add(self, at: float, counts: Counts) -> None:
-        """Add ``counts[node, side, kind]`` at time ``at``; negative counts subtract; a future time counts as now."""
-        size = counts.shape[0]
+    def _bucket_to_change(self, i: int, bucket: int) -> NDArray[np.int32]:
+        """Return a view of a bucket of ring ``i``, and forget the packed copy of its block."""
+        slot = bucket % len(self._rings[i])
+        self._packed_blocks.pop((i, slot // BLOCK_SLOTS), None)
+        view: NDArray[np.int32] = self._rings[i][slot]
+        return view
+
+    def add(self, at: float, counts: Counts, nodes: NDArray[np.intp] | None = None) -> None:
+        """Add ``counts[row, side, kind]`` at time ``at``; negative counts subtract; a future time counts as now.
+
+        ``nodes`` names the scope of each row, without repeats. By default a row's index is its scope.
+        """
+        scopes = slice(len(counts)) if nodes is None else nodes
         for i, resolution in enumerate(RESOLUTIONS):
             now = self._current_buckets[i]
             if now is None:
@@ -119,10 +136,10 @@ class RollingWindows:
             bucket = min(int(at // resolution.seconds), now)
             if now - bucket >= resolution.slots:
                 continue
-            self._rings[i][bucket % resolution.slots, :size] += counts.astype(np.int32)
+            self._bucket_to_change(i, bucket)[scopes] += counts.astype(np.int32)
             for w in resolution.windows:
                 if now - bucket < WINDOWS[w][1] // resolution.seconds:
-                    self.sums[w, :size] += counts
+                    self.sums[w, scopes] += counts
 
     def exclude(self, start: int, counts: Counts) -> None:
         """Reclassify good and bad ``counts`` as excluded, in the five-minute interval that begins at ``start``.
@@ -133,6 +150,7 @@ class RollingWindows:
         """
         nodes = np.flatnonzero(counts.any(axis=(1, 2)))
         counts = counts[nodes]
+        self._packed_blocks.clear()
         for i, resolution in enumerate(RESOLUTIONS):
             now = self._current_buckets[i]
             if now is None:
@@ -227,14 +245,24 @@ class RollingWindows:
         """Return the state to store in a snapshot."""
         return {
             "now": list(self._current_buckets),
-            "rings": [pack(ring) for ring in self._rings],
+            "blocks": [self._pack_ring(i) for i in range(len(RESOLUTIONS))],
             "sums": pack(self.sums),
         }
+
+    def _pack_ring(self, i: int) -> list[dict[str, Any]]:
+        ring, blocks = self._rings[i], self._packed_blocks
+        starts = range(0, len(ring), BLOCK_SLOTS)
+        for number, start in enumerate(starts):
+            if (i, number) not in blocks:
+                blocks[i, number] = pack(ring[start : start + BLOCK_SLOTS])
+        return [blocks[i, number] for number in range(len(starts))]
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self._current_buckets = state["now"]
-        self._rings = [unpack(ring) for ring in state["rings"]]
+        stored = state.get("blocks") or [[ring] for ring in state["rings"]]  # in one piece up to version 11
+        self._rings = [np.concatenate([unpack(block) for block in blocks]) for blocks in stored]
+        self._packed_blocks = {}
         self.sums = unpack(state["sums"])
         self.capacity = self.sums.shape[1]
 
