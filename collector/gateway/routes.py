@@ -53,7 +53,9 @@ class GatewayApi:
     def build_application(self) -> web.Application:
         """Build the aiohttp application with all routes."""
         application = web.Application(middlewares=[self._explain_errors])
-        expect = make_expect_handler(MAX_BODY_BYTES, lambda request: bool(self._registry().location_of(_secret(request))))
+        expect = make_expect_handler(
+            MAX_BODY_BYTES, lambda request: bool(self._registry().location_of(_secret(request)))
+        )
         application.router.add_get(ASSIGNMENT_PATH, self._get_assignment)
         application.router.add_post("/v1/batches", self._post_batch, expect_handler=expect)
         application.router.add_get("/v1/asks", self._get_confirmation_requests)

@@ -1,19 +1,22 @@
-"""Recognize failed checks from a location that had lost its own network, and count them as unobserved (pure).
+"""Recognize failed checks from a canary host that had lost its own network, and count them as unobserved (pure).
 
 A canary cannot tell a broken uplink from an outage of everything it probes, so it spools its failures as usual. The
 collector decides when they arrive. A failed check becomes unobserved only if all of this holds for its start time:
 
-* The location (zone) sent nothing to the collector. Canaries report every second, so such a *silence* is easy to see.
-* No target responded to the location during that silence.
-* Another location was reporting and saw the same check succeed, and no other location saw it fail.
+* The host sent nothing to the collector. Canaries report every second, so such a *silence* is easy to see.
+* No target responded to the host during that silence.
+* No other host saw the same check fail.
+* Another host was reporting and saw the check succeed. For a check that no reporting host runs, it is enough that this
+  holds for another check of the silent host.
 
-Anything else counts. That includes whatever is unknown, such as the time before this process started.
+Anything else counts, and so does whatever is unknown.
 """
 
 import math
 from collections import Counter, deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from itertools import islice
 
 import msgspec
 
@@ -23,23 +26,26 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Unobserved
 
 NO_UPLINK = "no_uplink"
 SILENCE_SECONDS = 3.0
-"""A longer gap between two batches of a location is a silence."""
+"""A longer gap between two batches of a host is a silence."""
 START_MARGIN_SECONDS = 2.0
 """How far the loss of an uplink may be from the last batch before it: a reporting period, and some clock offset."""
 RECONNECT_SECONDS = 7.0
 """How long a silence can outlast the loss of an uplink, because of the canary's send timeouts and backoff."""
 MIN_CUT_SECONDS = 4.0
 """A shorter time without responses may be just the pause between two probes."""
-SUCCESS_VALID_SECONDS = 3_600.0
-"""A location's latest success holds until its next result, but no longer than this."""
+RESULT_VALID_SECONDS = 3_600.0
+"""A host's latest result holds until its next result, but no longer than this."""
+SHARED_CHECKS_MAX = 20
+"""The number of other checks that are tried as evidence for one failure."""
 SPANS_MAX = 32
-LOCATIONS_MAX = 1_000
-CHECKS_MAX = 100_000
+HOSTS_MAX = 1_000
+HISTORIES_MAX = 500_000
+"""The limit on the checks of all hosts together. Each takes about 250 bytes."""
 
 
 @dataclass(slots=True)
 class _Silence:
-    """A gap in a location's batches. ``cut_from`` and ``cut_until`` enclose the part in which no target responded."""
+    """A gap in a host's batches. ``cut_from`` and ``cut_until`` enclose the part in which no target responded."""
 
     since: float
     until: float
@@ -63,8 +69,8 @@ class _Silence:
 
 
 @dataclass(slots=True)
-class _Location:
-    """A location's contact with the collector. ``silences`` is complete from ``known_since`` on."""
+class _Contact:
+    """A host's contact with the collector. ``silences`` is complete from ``known_since`` on."""
 
     known_since: float
     last_batch_at: float
@@ -85,7 +91,7 @@ class _Location:
                         silence.record_response(second)
 
     def was_reporting(self, at: float, now: float) -> bool:
-        """Return True if the location's batches were arriving at ``at``."""
+        """Return True if the host's batches were arriving at ``at``."""
         known_until = self.last_batch_at if now - self.last_batch_at > SILENCE_SECONDS else now
         return self.known_since <= at <= known_until and not any(
             silence.since < at < silence.until for silence in self.silences
@@ -94,7 +100,7 @@ class _Location:
 
 @dataclass(slots=True)
 class _CheckHistory:
-    """One check's results from one location. An outage lasts from the success before it to the success after it."""
+    """One check's results from one host. An outage lasts from the success before it to the success after it."""
 
     first_success: float = math.inf
     last_success: float = -math.inf
@@ -120,49 +126,68 @@ class _CheckHistory:
         self.outages.append((since, until))
 
     def was_failing(self, at: float) -> bool:
-        """Return True if ``at`` lies in an outage."""
-        return any(since <= at < until for since, until in self.outages)
+        """Return True if ``at`` lies in an outage. That of a check that the host no longer runs expires."""
+        return at <= self.last_failure + RESULT_VALID_SECONDS and any(
+            since <= at < until for since, until in self.outages
+        )
 
     def has_success_for(self, at: float) -> bool:
         """Return True if there was a success before ``at`` that had not expired."""
-        return self.first_success <= at <= self.last_success + SUCCESS_VALID_SECONDS
+        return self.first_success <= at <= self.last_success + RESULT_VALID_SECONDS
+
+
+@dataclass(slots=True)
+class _Host:
+    """A canary host's contact with the collector, and the history of each check that it runs."""
+
+    contact: _Contact
+    checks: dict[str | None, _CheckHistory] = field(default_factory=dict)
 
 
 class UplinkFilter:
     """Follows all canaries' batches, and replaces the failures that only measured a lost uplink."""
 
     def __init__(self) -> None:
-        self._locations: dict[str, _Location] = {}
-        self._histories: dict[str | None, dict[str, _CheckHistory]] = {}
-        """By check, then by zone."""
+        self._hosts: dict[str, _Host] = {}
+        self._history_count = 0
+
+    def restore_contact(self, host: str, last_batch_at: float) -> None:
+        """Record a host's last batch before this process started, unless the host is known already."""
+        self._hosts.setdefault(host, _Host(_Contact(last_batch_at, last_batch_at)))
 
     def apply(self, batch: Batch, at: float, *, trusted: bool = True) -> Batch:
         """Return the batch to store for one that arrived at ``at``: the same object, unless failures were replaced.
 
-        The results of a host that is not ``trusted`` are no evidence about other locations.
+        The results of a host that is not ``trusted`` are no evidence about other hosts.
         """
         is_canary = batch.readings[0].series.vantage is Vantage.CANARY if batch.readings else batch.health is not None
         if not is_canary:
             return batch
-        if len(self._locations) > LOCATIONS_MAX or len(self._histories) > CHECKS_MAX:
-            self._locations.clear()
-            self._histories.clear()
-        self._locations.setdefault(batch.zone, _Location(at, at)).record_batch(batch, at)
-        batch = self._replace_failures(batch, at)
+        self._forget_oldest_hosts()
+        host = self._hosts.get(batch.host) or self._hosts.setdefault(batch.host, _Host(_Contact(at, at)))
+        host.contact.record_batch(batch, at)
+        for reading in batch.readings:
+            if reading.series.operation is OperationClass.CHECK and reading.series.endpoint not in host.checks:
+                host.checks[reading.series.endpoint] = _CheckHistory()
+                self._history_count += 1
+        batch = self._replace_failures(batch, at) if host.contact.silences else batch
         for reading in batch.readings if trusted else ():
             if reading.series.operation is OperationClass.CHECK:
-                by_zone = self._histories.setdefault(reading.series.endpoint, {})
-                if batch.zone not in by_zone:
-                    by_zone[batch.zone] = _CheckHistory()
-                by_zone[batch.zone].record(reading)
+                host.checks[reading.series.endpoint].record(reading)
         return batch
+
+    def _forget_oldest_hosts(self) -> None:
+        """Keep within the limits by dropping the hosts that have been silent longest, such as replaced containers."""
+        while len(self._hosts) > HOSTS_MAX or self._history_count > HISTORIES_MAX:
+            name = min(self._hosts, key=lambda name: self._hosts[name].contact.last_batch_at)
+            self._history_count -= len(self._hosts.pop(name).checks)
 
     def _replace_failures(self, batch: Batch, now: float) -> Batch:
         readings: list[Reading] = []
         unobserved: list[Unobserved] = []
-        changed = False
+        host, changed = self._hosts[batch.host], False
         for reading in batch.readings:
-            dropped = [failure for failure in reading.failures if self._is_uplink_failure(batch.zone, failure, now)]
+            dropped = [failure for failure in reading.failures if self._is_uplink_failure(host, failure, now)]
             if not dropped:
                 readings.append(reading)
                 continue
@@ -176,20 +201,34 @@ class UplinkFilter:
             return batch
         return msgspec.structs.replace(batch, readings=tuple(readings), unobserved=(*batch.unobserved, *unobserved))
 
-    def _is_uplink_failure(self, zone: str, failure: Observation, now: float) -> bool:
+    def _is_uplink_failure(self, host: _Host, failure: Observation, now: float) -> bool:
         if failure.operation is not OperationClass.CHECK or _got_response(failure):
             return False
-        if not any(silence.was_cut_off(failure.at) for silence in self._locations[zone].silences):
+        at, check = failure.at, failure.endpoint
+        if not any(silence.was_cut_off(at) for silence in host.contact.silences):
             return False
-        others = {name: history for name, history in self._histories.get(failure.endpoint, {}).items() if name != zone}
-        return not any(history.was_failing(failure.at) for history in others.values()) and any(
-            history.has_success_for(failure.at) and self._locations[name].was_reporting(failure.at, now)
-            for name, history in others.items()
+        others = [other for other in self._hosts.values() if other is not host]
+        reporting = [other for other in others if other.contact.was_reporting(at, now)]
+        if not reporting or _saw_failure(others, check, at):
+            return False
+        # If no reporting host has a result of this check, any other check of the host can show that it was cut off.
+        shared = (name for other in reporting for name in other.checks if name in host.checks)
+        return _saw_success(reporting, check, at) or any(
+            _saw_success(reporting, name, at) and not _saw_failure(others, name, at)
+            for name in islice(shared, SHARED_CHECKS_MAX)
         )
 
 
+def _saw_failure(hosts: Iterable[_Host], check: str | None, at: float) -> bool:
+    return any(check in host.checks and host.checks[check].was_failing(at) for host in hosts)
+
+
+def _saw_success(hosts: Iterable[_Host], check: str | None, at: float) -> bool:
+    return any(check in host.checks and host.checks[check].has_success_for(at) for host in hosts)
+
+
 def _got_response(observation: Observation) -> bool:
-    """Return True if the target sent something. A refusal or a reset may come from the location's own gateway."""
+    """Return True if the target sent something. A refusal or a reset may come from the host's own gateway."""
     return (
         observation.outcome not in (Outcome.UNREACHABLE, Outcome.TIMEOUT)
         or observation.status is not None

@@ -32,7 +32,6 @@ from collector.ingest.submission import (
     WriteResult,
     build_feed_entry,
 )
-from collector.ingest.uplink import UplinkFilter
 from collector.ledger import columns, schema
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion
@@ -40,6 +39,7 @@ from collector.ledger.file import database_path, lock, open_for_writing
 from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
 from collector.ledger.sealing import RESTORED, Sealer
 from collector.ledger.series_numbers import SeriesRegistry
+from collector.ledger.uplink_restore import restore_uplink_filter
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH, Batch
 from fivenines_core.wire.counts import collect
@@ -58,10 +58,10 @@ class Ledger:
     def __init__(self, folder: Path) -> None:
         self._lock = lock(folder)
         self._path = database_path(folder)
-        self._uplink_filter = UplinkFilter()
         try:
             self._database = open_for_writing(self._path)
             self._load()
+            self._uplink_filter = restore_uplink_filter(self._database, self.received_at)
         except BaseException:
             self._lock.close()
             raise

@@ -1,12 +1,16 @@
 """Failures of a location that reached nothing are unobserved, and no real outage is hidden with them."""
 
+import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from collector.config import CollectorConfig
 from collector.ingest.uplink import NO_UPLINK, UplinkFilter
+from collector.ledger import uplink_restore
+from collector.ledger.ledger import Ledger
 from collector.process import Ports
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
@@ -145,3 +149,58 @@ async def test_ledger_feed_and_metrics_agree(tmp_path: Path) -> None:
     assert NO_UPLINK in feed
     assert "unreachable" not in feed
     assert {line.split()[-1] for line in page if 'outcome="unreachable"' in line} == {"0.0"}
+
+
+def without(batches: Iterator[Batch], check: str, zones: Sequence[str], after: int = 0) -> Iterator[Batch]:
+    """Yield the batches of a fleet in which ``zones`` do not run ``check`` from the second ``after`` on."""
+    for batch in batches:
+        kept = [each for each in batch.readings if each.series.endpoint != check or each.at < START + after]
+        yield replace(batch, readings=tuple(kept)) if batch.zone in zones else batch
+
+
+@pytest.mark.parametrize(("every", "unobserved"), [(1, 24), (60, 2)])
+def test_a_check_that_only_the_cut_location_runs_is_unobserved_too(every: int, unobserved: int) -> None:
+    assert tally(without(arrivals(failing(), every=every), "shop", ZONES[:2])) == (0, unobserved)
+
+
+def test_a_check_that_only_one_location_runs_counts_if_that_reached_another_target() -> None:
+    assert tally(without(arrivals(failing(checks=("shop",))), "shop", ZONES[:2])) == (12, 0)
+
+
+def test_failures_count_if_a_location_shares_no_check() -> None:
+    assert tally(without(without(arrivals(failing()), "shop", ZONES[:2]), "api", ("az3",))) == (12, 0)
+
+
+def test_failures_of_an_unshared_check_count_while_the_collector_is_away() -> None:
+    assert tally(without(arrivals(failing(), offline=ZONES), "shop", ZONES[:2])) == (24, 0)
+
+
+def test_the_last_failure_of_a_location_that_stopped_running_a_check_expires() -> None:
+    late = range(3800, 3870)
+
+    def probe(zone: str, check: str, second: int) -> Outcome:
+        return (failing(("az1",), during=range(100)) if second < 100 else failing(during=late))(zone, check, second)
+
+    batches = without(arrivals(probe, silence=late, every=60, seconds=3880), "shop", ("az1",), after=100)
+    assert tally(batches) == (2, 2)
+
+
+def test_one_of_two_hosts_in_a_location_can_lose_its_uplink() -> None:
+    assert tally(replace(batch, zone="az1") for batch in arrivals(failing())) == (0, 24)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("replayed_bytes", "failures"), [(10**6, 0), (0, 12)], ids=["whole cut", "only its end"])
+def test_a_restart_of_the_collector_during_the_cut(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, replayed_bytes: int, failures: int
+) -> None:
+    """Failures from before the part of the feed that is read again count."""
+    monkeypatch.setattr(uplink_restore, "REPLAY_BYTES_MAX", replayed_bytes)
+    batches, stored = list(arrivals(failing(), zones=ZONES[1:])), []
+    for after_restart in (False, True):
+        with contextlib.closing(Ledger(tmp_path)) as ledger:
+            for batch in batches:
+                if (batch.sent_at > START + 76) == after_restart:
+                    stored.append(ledger.apply([batch], at=batch.sent_at)[0].batch)
+    assert sum(len(each.failures) for batch in stored for each in batch.readings) == failures
+    assert sum(row.count for batch in stored for row in batch.unobserved) == 24 - failures
