@@ -1,7 +1,69 @@
-"""Decide what a centre may make a joined canary execute and read (shell)."""
+"""Decide what a centre may make a joined canary execute and read (shell).
 
+Most programs can be made to run others, or to send a file away, through their arguments, variables or working folder.
+A command is therefore allowed as a whole, and only a ``*`` leaves a part of it to the centre.
+"""
+
+import os
+import re
+import shlex
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple, Self
+
+from canary.kinds.command import CommandCheck
+from canary.kinds.kind import Kind
+from canary.kinds.python import PythonCheck
+
+TOKEN_VARIABLES = ("FIVENINES_TOKEN", "FIVENINES_TOKEN_FILE")
+ANYTHING = "*"
+_PROCESS_FILES = Path("/proc")
+"""The canary's environment and command line, and so its token, can be read there."""
+_ASSIGNMENT = re.compile(r"\w+=")
+_ONLY_WORDS = re.compile(r"""(?!\s*\w+=)(?:[\w@%+=:,./ \t-]|'[^']*'|"[^"$`\\]*")*\n?""")
+"""A line that means the same with and without a shell."""
+
+
+class NotAllowed(Exception):
+    """The canary's owner has not allowed this. The message has the remedy."""
+
+
+class _AllowedCommand(NamedTuple):
+    """One ``--allow-command``: ``[cd FOLDER &&] [NAME=VALUE]... PROGRAM [ARGUMENT]... [*]``."""
+
+    cwd: Path | None
+    env: dict[str, str]
+    line: str
+    words: tuple[str, ...]
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        try:
+            words = shlex.split(text)
+        except ValueError as error:
+            raise ValueError(f"--allow-command {text!r}: {str(error).lower()}; write it as in a shell") from None
+        cwd, env = None, {}
+        if words[:1] == ["cd"] and words[2:3] == ["&&"]:
+            cwd, words = Path(words[1]).expanduser(), words[3:]
+        while words and _ASSIGNMENT.match(words[0]):
+            name, _, env[name] = words.pop(0).partition("=")
+        if not words or words[0] == ANYTHING:
+            raise ValueError(f"--allow-command {text!r} names no program; to allow all, use --allow-any-command")
+        return cls(cwd, env, text.strip(), tuple(words))
+
+    def apply(self, check: CommandCheck) -> CommandCheck | None:
+        """Return the check in the form in which it may run, or None. Only the very line that was allowed gets a shell."""
+        if isinstance(check.run, str) and check.run.strip() == self.line and not (check.env or check.cwd):
+            return check
+        if isinstance(check.run, str) and not _ONLY_WORDS.fullmatch(check.run):
+            return None
+        words = tuple(shlex.split(check.run)) if isinstance(check.run, str) else check.run
+        fixed = self.words[:-1] if self.words[-1] == ANYTHING else self.words
+        has_words = words == fixed or (fixed != self.words and words[: len(fixed)] == fixed)
+        has_env = check.env.keys() == self.env.keys() and all(
+            self.env[name] in (value, ANYTHING) for name, value in check.env.items()
+        )
+        return check.model_copy(update={"run": words}) if has_words and has_env and check.cwd == self.cwd else None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -10,10 +72,57 @@ class Permissions:
 
     ``commands`` are those of ``--allow-command``, ``python_modules`` those of ``--allow-python``, and ``any_command``
     is ``--allow-any-command``. ``private_paths`` are the files and folders that no check may read: the canary's state
-    folder, and the file with its token.
+    folder, and the file with its token. Raises ``ValueError`` for a malformed command.
     """
 
     commands: tuple[str, ...] = ()
     python_modules: tuple[str, ...] = ()
     any_command: bool = False
     private_paths: tuple[Path, ...] = ()
+
+    def __post_init__(self) -> None:
+        """Refuse a malformed command now, and not when a check needs it."""
+        for text in self.commands:
+            _AllowedCommand.parse(text)
+
+    def allowed(self, check: Kind) -> Kind:
+        """Return the check in the form in which it may run. Raises :class:`NotAllowed`, and imports nothing."""
+        if isinstance(check, CommandCheck) and not self.any_command:
+            return self._allowed_command(check)
+        if isinstance(check, PythonCheck) and not self.any_command and not self._allows_function(check.probe):
+            file = check.probe.rpartition(":")[0] or check.probe
+            raise NotAllowed(f"this location may not run {check.probe}; join with --allow-python {shlex.quote(file)}")
+        return check
+
+    def require_readable(self, file: Path) -> None:
+        """Raise :class:`NotAllowed` for a file that belongs to the canary itself, or is a device or a pipe."""
+        real = _real(file)
+        if any(real.is_relative_to(_real(private)) for private in (*self.private_paths, _PROCESS_FILES)):
+            raise NotAllowed(f"{file} belongs to the canary itself; keep the check's files in another folder")
+        if os.path.exists(real) and not (real.is_file() or real.is_dir()):  # noqa: PTH110 -- Path.exists may raise
+            raise NotAllowed(f"{file} is a device or a pipe; name an ordinary file")
+
+    def _allowed_command(self, check: CommandCheck) -> CommandCheck:
+        for text in self.commands:
+            if allowed := _AllowedCommand.parse(text).apply(check):
+                return allowed
+        form = "cd FOLDER && " * bool(check.cwd) + "".join(f"{name}=VALUE " for name in check.env) + "COMMAND"
+        raise NotAllowed(
+            f"this location may not run this {check.request_summary} command; join with --allow-command '{form}', "
+            "where COMMAND is the check's run with all its arguments"
+        )
+
+    def _allows_function(self, probe: str) -> bool:
+        """Compare with an entry point's name, ``FILE.py:FUNCTION``, or ``FILE.py`` for all functions of a file."""
+        file, _, function = probe.rpartition(":")
+        for allowed in self.python_modules:
+            allowed_file, _, allowed_function = allowed.partition(".py:")
+            allowed_file += ".py" if allowed_function else ""
+            is_file = file.endswith(".py") and _real(Path(file).expanduser()) == _real(Path(allowed_file).expanduser())
+            if allowed == probe or (is_file and allowed_function in ("", function)):
+                return True
+        return False
+
+
+def _real(path: Path) -> Path:
+    return Path(os.path.realpath(path))

@@ -1,14 +1,32 @@
-"""Turn an assignment into the settings of a joined canary (shell)."""
+"""Turn an assignment into the settings of a joined canary (shell).
 
-from collections.abc import Mapping
+Each check is validated, permitted and prepared alone, in that order, so that one bad check never stops the others.
+"""
+
+import os
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any, TypeVar
 
-from canary.config import CanaryConfig
+import msgspec
+from pydantic import BaseModel
+
+from canary.client.tls import tls_context
+from canary.config import CanaryConfig, EndpointConfig, PathHop
+from canary.config.share import SETTING_GROUPS, Share
+from canary.config.tables import tables
+from canary.joining.parts import PartReader, Unusable, too_old
 from canary.joining.permissions import Permissions
+from canary.kinds.dynamodb.store import renewed_secret, signer_of
+from canary.kinds.kind import Kind
 from canary.kinds.registry import CanarySection
-from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.assignment import Assignment
 from fivenines_core.wire.fleet import UnusableCheck
+
+_Target = TypeVar("_Target")
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,8 +42,121 @@ class AppliedAssignment:
 
 
 def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permissions: Permissions) -> AppliedAssignment:
-    """Validate and prepare each check alone. It blocks on files and imports."""
-    inventory = Inventory(locations=(assignment.location,), digests={assignment.location: assignment.digest})
-    own = {"zones": (assignment.location,), "hosts_per_zone": 1, "inventory": inventory}
-    checks = [check for check in assignment.settings["checks"] if check["kind"] not in ("command", "python")]
-    return AppliedAssignment(CanarySection.model_validate(own | {"checks": checks}))
+    """Return what this canary is to run. It blocks on files and imports, and raises for no bad check."""
+    builder = _Builder(environ, permissions)
+    try:
+        share = msgspec.convert(assignment.settings, Share)
+    except msgspec.ValidationError:
+        share = Share()
+        builder.unusable.append(
+            UnusableCheck(check="*", reason="canary_too_old", detail=str(too_old("its assignment")))
+        )
+    builder.read_group("general", share, [*share.checks, *share.endpoints])
+    builder.read_group("dynamodb", share, [*share.endpoints])
+    checks = tuple(builder.usable(share.checks, builder.check))
+    endpoints = tuple(builder.usable(share.endpoints, builder.endpoint))
+    hops = (
+        PathHop(address=address, router=address, zone=zone) for address, zone in (share.zones | builder.zones).items()
+    )
+    services = {
+        name: MonitoredService(name=name, **msgspec.structs.asdict(timing)) for name, timing in share.services.items()
+    }
+    location = assignment.location
+    own = {
+        "zones": (location,),
+        "hosts_per_zone": 1,
+        "checks": checks,
+        "endpoints": endpoints,
+        "path_hops": (*builder.settings.get("path_hops", ()), *hops),
+        "inventory": Inventory(
+            services, locations=(location,), joined=(location,), digests={location: assignment.digest}
+        ),
+    }
+    return AppliedAssignment(CanarySection().model_copy(update=builder.settings | own), tuple(builder.unusable))
+
+
+class _Builder:
+    """Collects the ``settings`` and address ``zones`` of one assignment, and the checks that are ``unusable``."""
+
+    def __init__(self, environ: Mapping[str, str], permissions: Permissions) -> None:
+        self._environ = environ
+        self._permissions = permissions
+        self._decided: set[str] = set()
+        self.settings: dict[str, Any] = {}
+        self.zones: dict[str, str] = {}
+        self.unusable: list[UnusableCheck] = []
+
+    def read_group(self, name: str, share: Share, dependents: list[str]) -> None:
+        """Add a group's settings. If that fails, the checks that depend on it are unusable."""
+        reader = PartReader(share.groups.get(name, {}), self._environ)
+        try:
+            settings = reader.group(SETTING_GROUPS[name])
+            self._prepare(settings, partial(_load_dynamodb_files, settings))
+        except Exception as error:  # noqa: BLE001 -- reported for each check
+            self._refuse(dependents, *reader.explain(error))
+        else:
+            self.settings |= settings
+
+    def usable(self, parts: dict[str, Any], build: Callable[[PartReader, str], _Target]) -> Iterator[_Target]:
+        """Yield the checks or endpoints that can run."""
+        for name, encoded in parts.items():
+            if name in self._decided:
+                continue
+            reader = PartReader(encoded, self._environ)
+            try:
+                target = build(reader, name)
+            except (Exception, SystemExit) as error:  # noqa: BLE001 -- an entry point may raise anything on import
+                self._refuse([name], *reader.explain(error))
+            else:
+                self._decided.add(name)
+                self.zones |= reader.zones
+                yield target
+
+    def check(self, reader: PartReader, name: str) -> Kind:
+        """Return a check that is allowed and prepared."""
+        check = self._permissions.allowed(reader.check(name))
+        self._prepare(check, check.prepare)
+        return check
+
+    def endpoint(self, reader: PartReader, name: str) -> EndpointConfig:
+        """Return an endpoint whose access key can be loaded."""
+        endpoint = reader.endpoint(name)
+        (table,) = tables(CanaryConfig().model_copy(update=self.settings | {"endpoints": (endpoint,)}))
+        self._prepare(endpoint, partial(signer_of, table))
+        return endpoint
+
+    def _prepare(self, settings: object, load: Callable[[], object]) -> None:
+        """Call ``load`` if the files that the settings name may be read."""
+        files = list(_files(settings))
+        for file in files:
+            self._permissions.require_readable(file)
+        try:
+            load()
+        except (OSError, ValueError) as error:
+            if any(not os.access(file, os.R_OK) or not file.stat().st_size for file in files):
+                raise Unusable("secret_missing", str(error)) from error
+            raise
+
+    def _refuse(self, names: list[str], reason: str, detail: str) -> None:
+        self.unusable += [
+            UnusableCheck(check=name, reason=reason, detail=detail) for name in names if name not in self._decided
+        ]
+        self._decided.update(names)
+
+
+def _load_dynamodb_files(settings: dict[str, Any]) -> None:
+    """Load the files that the canary process opens when it starts."""
+    renewed_secret(settings.get("secret_access_key_file"), "secret_access_key_file")
+    if ca_file := settings.get("ca_file"):
+        tls_context(str(ca_file))
+
+
+def _files(value: object) -> Iterator[Path]:
+    """Yield every file that the settings name, at any depth. A command's folder is part of its permission."""
+    if isinstance(value, Path):
+        yield value
+    elif isinstance(value, BaseModel):
+        yield from _files([entry for name, entry in value if name != "cwd"])
+    elif isinstance(value, dict | list | tuple):
+        for entry in value.values() if isinstance(value, dict) else value:
+            yield from _files(entry)

@@ -11,6 +11,7 @@ from pydantic import (
     BeforeValidator,
     Field,
     JsonValue,
+    SerializationInfo,
     SerializerFunctionWrapHandler,
     model_serializer,
     model_validator,
@@ -76,10 +77,13 @@ class Step(HttpRequest):
         return self
 
     @model_serializer(mode="wrap")
-    def _without_inherited(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Leave out the settings that come from the journey, so that a saved step does not gain them as its own."""
-        inherited = ClientSettings.model_fields.keys() - self.model_fields_set
-        return {name: value for name, value in serialize(self).items() if name not in inherited}
+    def _without_inherited(self, serialize: SerializerFunctionWrapHandler, info: SerializationInfo) -> dict[str, Any]:
+        """Keep exactly the step's own settings, even default ones, so that a saved step inherits the same others."""
+        values, shared = serialize(self), ClientSettings.model_fields
+        own = {name: getattr(self, name) for name in shared if name in self.model_fields_set}
+        if info.exclude_defaults:
+            values |= {name: value for name, value in own.items() if value == shared[name].default}
+        return {name: value for name, value in values.items() if name in own or name not in shared}
 
     def placeholders(self) -> set[str]:
         """Return the names of the values that the step uses."""

@@ -25,15 +25,18 @@ from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory
-from fivenines.config.location_doubts import unknown_locations, unreachable_quorums
+from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
+from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines.config.source import DEFAULT_STATE_DIR, Source
+from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list
 from fivenines_core.io.yaml_tree import KeyPath
 from fivenines_core.io.yaml_values import shape_of, with_units
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 
 DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
@@ -96,8 +99,11 @@ class Config(Watched):
     traffic: TrafficConfig = TrafficConfig()
     joined_locations: SkipJsonSchema[tuple[str, ...]] = ()
     """The locations that `fivenines locations add` has registered. Users do not write it."""
+    unfilled: SkipJsonSchema[Unfilled] = Unfilled()
+    """It is derived when the file is loaded, and written only in ``resolved.json``."""
 
     _origin: Origin = PrivateAttr(Origin())
+    _parts: PartCache = PrivateAttr(default_factory=PartCache)
 
     @property
     def origin(self) -> Origin:
@@ -106,14 +112,23 @@ class Config(Watched):
 
     def with_inventory(self) -> Self:
         """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
-        update = {"inventory": build_inventory(self.canary, self.collector, self.cfa, self.joined_locations)}
+        inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations)
+        shares, locations = (
+            self.shares(inventory),
+            inventory.locations or (self.canary.zones if inventory.endpoints else ()),
+        )
+        update = {"inventory": replace(inventory, digests={name: shares.digest(name) for name in locations})}
         sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
         return self.model_copy(update=sections)
+
+    def shares(self, inventory: Inventory) -> Shares:
+        """Return the locations' shares of the checks."""
+        return Shares(self.canary, inventory, self.unfilled, self.state_dir, self._parts)
 
     def with_joined_locations(self, names: Iterable[str]) -> Self:
         """Return a copy with these joined locations in place of the present ones, and with its inventory rebuilt."""
         config = self.model_copy(update={"joined_locations": tuple(sorted(set(names)))}).with_inventory()
-        config._origin = replace(self._origin, location_warnings=_location_warnings(config))  # noqa: SLF001
+        config._origin = replace(self._origin, location_warnings=_location_warnings(config))
         return config
 
     @property
@@ -153,7 +168,10 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
         raise ConfigError(str(error)) from error
     if source.problems:
         raise ConfigError(format_error_list(source.problems))
-    config = _validate(source).with_inventory()
+    config = _validate(source)
+    if "unfilled" not in config.model_fields_set:
+        config = config.model_copy(update={"unfilled": find_unfilled(source.written, config.canary)})
+    config = config.with_inventory()
     if errors := [*_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     config._origin = source.origin(doubts(source.tree, config.cfa))
@@ -162,9 +180,16 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
 
 
 def _location_warnings(config: Config) -> tuple[str, ...]:
-    tree, locations = config.origin.tree, (*config.canary.zones, *config.cfa.inventory.joined)
-    targets = [*check_locations(tree), *endpoint_locations(tree)]
-    return (*unknown_locations(tree, targets, locations), *unreachable_quorums(tree, config.cfa, locations))
+    tree, inventory = config.origin.tree, config.cfa.inventory
+    locations, checks = (*config.canary.zones, *inventory.joined), check_locations(tree)
+    chosen = {name for check in config.canary.checks for name in check.locations or ()}
+    withheld = config.shares(inventory).withheld(chosen.union(locations).difference(config.canary.zones))
+    written_at = dict(zip((check.name for check in config.canary.checks), checks, strict=False))
+    return (
+        *unknown_locations(tree, [*checks, *endpoint_locations(tree)], locations),
+        *unreachable_quorums(tree, config.cfa, locations),
+        *(withheld_check(tree, written_at[name], keys) for name, keys in withheld.items() if name in written_at),
+    )
 
 
 def _validate(source: Source) -> Config:

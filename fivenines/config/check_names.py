@@ -40,7 +40,8 @@ def keep_check_names(config: Config, previous: Sequence[Settings]) -> Config:
         check.model_copy(update={"name": names[check.name]}) if check.name in names else check
         for check in config.canary.checks
     )
-    return config.model_copy(update={"canary": config.canary.model_copy(update={"checks": checks})}).with_inventory()
+    canary = config.canary.model_copy(update={"checks": checks})
+    return config.model_copy(update={"canary": canary, "unfilled": config.unfilled.renamed(names)}).with_inventory()
 
 
 def renamed_check_problems(old: Config, new: Config) -> list[str]:

@@ -5,7 +5,6 @@ file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.jso
 """
 
 import difflib
-import hashlib
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
@@ -28,15 +27,10 @@ class AlertProblem(NamedTuple):
     message: str
 
 
-def digest_of(canary: CanaryConfig) -> str:
-    """Return the digest of the checks."""
-    return hashlib.sha256(canary.model_dump_json(include={"checks"}).encode()).hexdigest()[:16]
-
-
 def build_inventory(
     canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig, joined: tuple[str, ...] = ()
 ) -> Inventory:
-    """Return every monitored service. Those with only a DynamoDB endpoint, counters or a job have no checks."""
+    """Return the inventory without digests. Services with only a DynamoDB endpoint, counters or a job have no checks."""
     measured = [
         *(name for name in cfa.services if name not in cfa.jobs),
         *(endpoint.service for endpoint in canary.endpoints if endpoint.service),
@@ -66,7 +60,6 @@ def build_inventory(
         cfa.time_zone,
         expects_results,
         joined=joined,
-        digests=dict.fromkeys(locations, digest_of(canary)),
         endpoints={endpoint.name: endpoint.locations or () for endpoint in canary.endpoints},
     )
 

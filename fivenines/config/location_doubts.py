@@ -1,9 +1,10 @@
-"""Warn of settings that do not fit the locations. None is an error, since a location may be added later (pure)."""
+"""Warn of settings that do not fit the locations. None is an error, since a location may be added later (shell)."""
 
 import difflib
 from collections.abc import Iterator
 
 from canary.config.locations import parse_locations
+from canary.config.share import withheld_message
 from cfa.config import CfaConfig
 from fivenines.config.check_locations import node_at
 from fivenines_core.io.validation_errors import locate
@@ -53,3 +54,9 @@ def unreachable_quorums(tree: Node, cfa: CfaConfig, locations: tuple[str, ...]) 
 def _most_locations(service: MonitoredService, inventory: Inventory) -> int:
     counts = (len(inventory.locations_of(check)) for check in service.checks.values())
     return max(counts, default=len(inventory.locations))
+
+
+def withheld_check(tree: Node, check: KeyPath, keys: tuple[str, ...]) -> str:
+    """Return the warning for the check at ``check``, whose setting ``keys`` holds a credential."""
+    path, node, line = locate((*check, *keys), tree)
+    return f"{node.file}:{line}: {'.'.join(map(str, path))}: {withheld_message('.'.join(keys))}"

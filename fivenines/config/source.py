@@ -24,17 +24,17 @@ DEFAULT_STATE_DIR = Path(".fivenines")
 class Source:
     """The merged files of one configuration. Raises ``FileError`` if one cannot be parsed.
 
-    ``tree`` has the variables filled in. ``problems`` lists the reasons not to validate it.
+    ``tree`` has the variables filled in, and ``written`` has not. ``problems`` lists the reasons not to validate it.
     """
 
     def __init__(self, text: str, name: str, purpose: Purpose) -> None:
         self._environ = dict(os.environ)
         self._includes = Includes(self._environ)
-        self._written = self._includes.parse(text, Path(name))
+        self.written = self._includes.parse(text, Path(name))
         if purpose.saved_variables is not None:
             self._environ = {**purpose.saved_variables(self._state_dir()), **self._environ}
         self._rejected_stand_ins: Counter[KeyPath] = Counter()
-        self.tree, self._variables = fill_variables(self._written, self._environ)
+        self.tree, self._variables = fill_variables(self.written, self._environ)
         texts = {path: leaf.text() for path, leaf in self.tree.leaves()} if self._variables.filled else {}
         self._secrets = tuple(secret for use in self._variables.filled for secret in secrets_of(use, texts[use.path]))
         register_secrets(self._secrets)
@@ -44,14 +44,14 @@ class Source:
         self.problems = [*map(_unset_message, needed), *mistakes(self.tree)]
 
     def _state_dir(self) -> Path:
-        node = self._written.get("state_dir")
+        node = self.written.get("state_dir")
         if node is None or not isinstance(node.value, str):
             return DEFAULT_STATE_DIR
         return Path(expand_home(fill_variables(node, self._environ)[0].text()))
 
     def values(self, shape: SchemaShape) -> dict[str, Any]:
         """Return the settings as JSON values."""
-        return with_check_names(values_of(self.tree, shape), self._written)
+        return with_check_names(values_of(self.tree, shape), self.written)
 
     def try_other_stand_ins(self, locations: Iterable[KeyPath]) -> bool:
         """Replace the stand-ins that may have caused errors at ``locations``; return False if that cannot help."""
@@ -61,7 +61,7 @@ class Source:
         if exhausted or not suspects:
             self.problems = list(dict.fromkeys(map(_unset_message, exhausted)))
             return False
-        self.tree, _ = fill_variables(self._written, self._environ, self._stand_in)
+        self.tree, _ = fill_variables(self.written, self._environ, self._stand_in)
         return True
 
     def _unset_near(self, path: KeyPath) -> list[Use]:

@@ -28,7 +28,7 @@ from fivenines_core.model.masking import without_secrets
 SECTIONS = tuple(
     name
     for name, field in Config.model_fields.items()
-    if name not in Watched.model_fields and isinstance(field.default, BaseModel)
+    if name not in (*Watched.model_fields, "unfilled") and isinstance(field.default, BaseModel)
 )
 _URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
 _MAY_BE_PATHS = ("collector.history.", "cfa.destinations.", "canary.checks.")

@@ -1,0 +1,100 @@
+"""The format of an assignment's settings: one location's share of the checks and DynamoDB endpoints (pure).
+
+Defaults are left out, so that an older canary can run every check that uses no newer setting.
+"""
+
+from typing import Any, Self
+
+import msgspec
+
+from fivenines_core.io.yaml_tree import KeyPath, Node
+
+GENERAL_SETTINGS = (
+    "cadence_seconds", "deadline_seconds", "resolver", "domain_resolvers", "path_hops", "extra_probes_per_second",
+    "confirm_probes_per_minute", "close_probes_per_second",
+)  # fmt: skip
+DYNAMODB_SETTINGS = (
+    "region", "ca_file", "table", "partitions", "operations", "connections", "operation_cadence_seconds",
+    "fresh_cadence_seconds", "eventual_age_seconds", "freshness_seconds", "sdk", "access_key_id",
+    "secret_access_key_file", "signing_region",
+)  # fmt: skip
+SETTING_GROUPS: dict[str, tuple[str, ...]] = {"general": GENERAL_SETTINGS, "dynamodb": DYNAMODB_SETTINGS}
+"""The only settings of the ``canary`` section that an assignment can hold. All others are the canary's own."""
+
+
+class Written(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Settings as the file has them, with the variables unfilled.
+
+    Every value is text. ``quoted`` leads to those that were in quotes, and so are never numbers or null.
+    """
+
+    values: dict[str, Any]
+    quoted: tuple[tuple[str | int, ...], ...] = ()
+
+    @classmethod
+    def of(cls, nodes: dict[str, Node]) -> Self:
+        """Return the text of a mapping's entries."""
+        root = Node("", 0, nodes)
+        return cls(_texts(root), tuple(path for path, leaf in root.leaves() if not leaf.plain))
+
+    def nodes(self) -> dict[str, Node]:
+        """Return the entries as they were parsed, without their lines."""
+        return _node(self.values, (), frozenset(self.quoted)).mapping()
+
+
+class Part(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
+    """A check, an endpoint, or a group of settings.
+
+    ``settings`` are final. Whatever depends on the canary's variables or home folder is in ``written`` instead. A check
+    is then written whole, because a variable may hide even its kind, and ``inherited`` has what its service and
+    ``defaults`` offer it. ``withheld`` names a setting that holds a credential, in which case nothing else is sent.
+    """
+
+    settings: dict[str, Any] = {}
+    written: Written | None = None
+    inherited: Written | None = None
+    withheld: str = ""
+
+
+class ServiceTiming(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The settings of a service by which a canary times its retries and counts slow responses."""
+
+    objective: float
+    page_after_seconds: float | None = None
+    slow_ms: float | None = None
+    needs: tuple[str, ...] = ()
+
+
+class Share(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The whole of ``Assignment.settings``. ``zones`` has the zone of each address that a final check lists.
+
+    Each value of ``groups``, ``checks`` and ``endpoints`` is a :class:`Part`, which is decoded alone.
+    """
+
+    groups: dict[str, Any] = {}
+    checks: dict[str, Any] = {}
+    endpoints: dict[str, Any] = {}
+    services: dict[str, ServiceTiming] = {}
+    zones: dict[str, str] = {}
+
+
+def withheld_message(setting: str) -> str:
+    """Return the cause and the remedy for a check whose ``setting`` holds a credential."""
+    return (
+        f"{setting} holds a secret that is written in the file, and secrets are never sent to a joined location; "
+        "write ${NAME} and set that variable on the canary, or name a file there"
+    )
+
+
+def _texts(node: Node) -> Any:
+    if isinstance(node.value, dict):
+        return {key: _texts(child) for key, child in node.value.items()}
+    return [_texts(child) for child in node.value] if isinstance(node.value, list) else node.value
+
+
+def _node(value: Any, path: KeyPath, quoted: frozenset[KeyPath]) -> Node:
+    if isinstance(value, dict):
+        return Node("", 0, {key: _node(child, (*path, key), quoted) for key, child in value.items()})
+    if isinstance(value, list):
+        return Node("", 0, [_node(child, (*path, index), quoted) for index, child in enumerate(value)])
+    return Node("", 0, str(value), plain=path not in quoted)

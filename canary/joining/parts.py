@@ -1,0 +1,150 @@
+"""Turn one part of an assignment into validated settings, with this machine's variables filled in (shell)."""
+
+import json
+import re
+from collections.abc import Collection, Mapping
+from typing import Any
+
+import msgspec
+from pydantic import TypeAdapter, ValidationError
+
+from canary.config import CanaryConfig, EndpointConfig
+from canary.config.checks import Address
+from canary.config.share import Part, Written, withheld_message
+from canary.config.tables import endpoint_address
+from canary.joining.permissions import TOKEN_VARIABLES, NotAllowed
+from canary.kinds.kind import Kind
+from canary.kinds.registry import AnyCheck
+from canary.kinds.short_checks import ShortCheck, expand_check, inheritable_settings
+from fivenines_core.io.variable_secrets import secrets_of
+from fivenines_core.io.variables import REFERENCE, fill_variables
+from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_values import shape_of, values_of
+from fivenines_core.model.masking import register_secrets, without_secrets
+from fivenines_core.model.plain_text import one_line, shorten
+
+MAX_DETAIL_CHARS = 300
+_CHECK: TypeAdapter[Kind] = TypeAdapter(AnyCheck)
+_ADDRESS: TypeAdapter[str] = TypeAdapter(Address)
+_WRITTEN_CHECK = ShortCheck | AnyCheck
+_UNKNOWN = ("extra_forbidden", "union_tag_invalid")
+
+
+class Unusable(Exception):
+    """A check cannot run here. ``reason`` is one of :class:`~fivenines_core.wire.fleet.UnusableCheck`."""
+
+    def __init__(self, reason: str, detail: str) -> None:
+        super().__init__(detail)
+        self.reason = reason
+
+
+def too_old(what: str) -> Unusable:
+    """Return the error for something that only a newer version knows."""
+    return Unusable("canary_too_old", f"this canary's version does not know {what}; upgrade it to the centre's")
+
+
+class PartReader:
+    """Reads one part. ``zones`` then has the zone of each address that it took from its service."""
+
+    def __init__(self, encoded: Any, environ: Mapping[str, str]) -> None:
+        self._encoded = encoded
+        self._environ = {name: value for name, value in environ.items() if name not in TOKEN_VARIABLES}
+        self._filled: dict[str, str] = {}
+        self._is_written = False
+        self.zones: dict[str, str] = {}
+
+    def check(self, name: str) -> Kind:
+        """Return the part as a check. Nothing is loaded or imported for it."""
+        part = self._decode()
+        settings = expand_check(self._fill(part.written, _WRITTEN_CHECK)) if part.written else {}
+        settings |= part.settings | {"name": name, "from": None}
+        check = _CHECK.validate_json(json.dumps(settings))
+        if part.inherited is None:
+            return check
+        inherited = self._inherit(part.inherited, inheritable_settings(check), _WRITTEN_CHECK)
+        return _CHECK.validate_json(json.dumps(check.model_dump(mode="json") | inherited))
+
+    def endpoint(self, name: str) -> EndpointConfig:
+        """Return the part as a DynamoDB endpoint."""
+        part = self._decode()
+        settings = self._fill(part.written, EndpointConfig) if part.written else {}
+        if "dynamodb" in settings:
+            settings |= endpoint_address(str(settings.pop("dynamodb")))
+        if part.inherited:
+            settings |= self._inherit(part.inherited, {"addresses"}, EndpointConfig)
+        return EndpointConfig.model_validate_json(json.dumps(settings | part.settings | {"name": name, "from": None}))
+
+    def group(self, allowed: Collection[str]) -> dict[str, Any]:
+        """Return the part as settings of the ``canary`` section, which must all be among ``allowed``."""
+        part = self._decode()
+        settings = part.settings | (self._fill(part.written, CanaryConfig) if part.written else {})
+        if unknown := sorted(settings.keys() - set(allowed)):
+            raise too_old(f"the setting canary.{unknown[0]} in an assignment")
+        config = CanaryConfig.model_validate_json(json.dumps(settings))
+        return {name: getattr(config, name) for name in settings}
+
+    def explain(self, error: BaseException) -> tuple[str, str]:
+        """Return the reason and the detail for an error with this part. The detail holds no variable's value."""
+        if isinstance(error, ValidationError):
+            error = self._invalid(error)
+        text = str(error) or type(error).__name__
+        for value, name in sorted(self._filled.items(), key=lambda item: -len(item[0])):
+            text = re.sub(rf"(?i)(?<![a-z0-9]){re.escape(value)}(?![a-z0-9])", f"${{{name}}}", text)
+        reason = error.reason if isinstance(error, Unusable) else "cannot_prepare"
+        detail = shorten(one_line(without_secrets(text)), MAX_DETAIL_CHARS)
+        return "not_allowed" if isinstance(error, NotAllowed) else reason, detail
+
+    def _invalid(self, error: ValidationError) -> Unusable:
+        """Classify an error. Final settings were valid at the centre, so only another version can refuse them."""
+        problems = error.errors()
+        problem = next((problem for problem in problems if problem["type"] in _UNKNOWN), problems[0])
+        key = ".".join(map(str, problem["loc"]))
+        if problem["type"] == "union_tag_invalid":
+            return too_old(f"the kind of check {problem['ctx']['tag']}")
+        if problem["type"] in _UNKNOWN or not self._is_written:
+            return too_old(f"the setting {key} as it is written")
+        return Unusable("cannot_prepare", f"{key}: {problem['msg'].removeprefix('Value error, ')}; check its variables")
+
+    def _decode(self) -> Part:
+        try:
+            part = msgspec.convert(self._encoded, Part)
+        except msgspec.ValidationError:
+            raise too_old("the form in which this is sent") from None
+        if part.withheld:
+            raise Unusable("secret_in_file", withheld_message(part.withheld))
+        self._is_written = part.written is not None
+        return part
+
+    def _inherit(self, offered: Written, names: Collection[str], model: Any) -> dict[str, Any]:
+        """Return the offered settings that are among ``names``. The variables of the others need not be set."""
+        settings = self._fill(offered, model, {*names, *(("zones",) if "addresses" in names else ())})
+        if "zones" in settings:
+            zones = settings.pop("zones")
+            zone_of = {
+                _ADDRESS.validate_python(address): zone
+                for zone, addresses in (zones if isinstance(zones, dict) else {"": zones}).items()
+                for address in (addresses if isinstance(addresses, list) else [addresses])
+            }
+            settings["addresses"] = list(zone_of)
+            self.zones = {address: zone for address, zone in zone_of.items() if zone}
+        return settings
+
+    def _fill(self, written: Written, model: Any, keys: Collection[str] | None = None) -> dict[str, Any]:
+        root = Node("", 0, {key: node for key, node in written.nodes().items() if keys is None or key in keys})
+        self._require_variables(root)
+        filled, variables = fill_variables(root, self._environ)
+        texts = {path: leaf.text() for path, leaf in filled.leaves()}
+        register_secrets(secret for use in variables.filled for secret in secrets_of(use, texts[use.path]))
+        self._filled |= {value: use.name for use in variables.filled for value in (use.value, self._environ[use.name])}
+        return dict(values_of(filled, shape_of(model)))
+
+    def _require_variables(self, root: Node) -> None:
+        """Refuse an unset or empty variable even in a body, since the probe's failure would count as an outage."""
+        references = [match for _, leaf in root.leaves() for match in REFERENCE.finditer(leaf.text()) if match["name"]]
+        if private := next((match["name"] for match in references if match["name"] in TOKEN_VARIABLES), None):
+            raise NotAllowed(f"{private} belongs to the canary itself; give the check's variable another name")
+        required = dict.fromkeys(match["name"] for match in references if match["default"] is None)
+        if missing := [name for name in required if not self._environ.get(name)]:
+            raise Unusable(
+                "secret_missing", f"no value for {', '.join(missing)}; set it for this canary, and restart the canary"
+            )

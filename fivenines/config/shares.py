@@ -1,0 +1,125 @@
+"""Build each location's share of the checks and endpoints, and its digest (shell)."""
+
+import hashlib
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from canary.config import CanaryConfig, EndpointConfig
+from canary.config.checks import Check
+from canary.config.names import host_and_port
+from canary.config.share import SETTING_GROUPS, ServiceTiming, Share
+from fivenines.config.unfilled import Unfilled
+from fivenines.config.written_secrets import written_secret
+from fivenines_core.model.inventory import Inventory
+
+Target = Check | EndpointConfig
+
+
+class TargetPart:
+    """The :class:`~canary.config.share.Part` of one check or endpoint, as JSON values."""
+
+    def __init__(self, target: Target, unfilled: dict[str, Any] | None) -> None:
+        self.target, self.unfilled = target, unfilled
+        included = {"service"} if unfilled else None
+        settings = target.model_dump(
+            mode="json", include=included, exclude={"name", "locations"}, exclude_defaults=True
+        )
+        self.whole: dict[str, Any] = {"settings": settings} | (unfilled or {})
+
+    @cached_property
+    def secret(self) -> tuple[str, ...]:
+        """The keys that lead to a credential which is written in the file, or () if there is none."""
+        sources = [self.whole["settings"], *(written["values"] for written in (self.unfilled or {}).values())]
+        return next(filter(None, map(written_secret, sources)), ())
+
+    @property
+    def sent(self) -> dict[str, Any]:
+        """The part as a joined location gets it."""
+        return {"withheld": ".".join(self.secret)} if self.secret else self.whole
+
+
+@dataclass(frozen=True)
+class PartCache:
+    """The parts of one loaded file, which all copies of its configuration share. It does not count in comparisons."""
+
+    _by_name: dict[str, TargetPart] = field(default_factory=dict, compare=False, repr=False)
+
+    def part(self, target: Target, unfilled: Unfilled) -> TargetPart:
+        """Return the target's part, which is built only once."""
+        part, written = self._by_name.get(target.name), unfilled.targets.get(target.name)
+        if part is None or part.target is not target or part.unfilled is not written:
+            part = self._by_name[target.name] = TargetPart(target, written)
+        return part
+
+
+class Shares:
+    """The shares of one configuration. ``inventory`` needs no digests."""
+
+    def __init__(
+        self, canary: CanaryConfig, inventory: Inventory, unfilled: Unfilled, state_dir: Path, cache: PartCache
+    ) -> None:
+        self._own_zones = canary.zones
+        self._inventory = inventory
+        self._checks = [cache.part(check, unfilled) for check in canary.checks]
+        self._endpoints = [cache.part(endpoint, unfilled) for endpoint in canary.endpoints]
+        self._groups = {name: _group(canary, name, unfilled.groups.get(name, {}), state_dir) for name in SETTING_GROUPS}
+        self._zone_of = {hop.address: hop.zone for hop in canary.path_hops if hop.router == hop.address}
+
+    def share(self, location: str, *, withhold: bool = True) -> Share:
+        """Return the share of a location. With ``withhold``, it has no credential that is written in the file."""
+        checks = [part for part in self._checks if part.target.runs_at(location)]
+        endpoints = [part for part in self._endpoints if part.target.runs_at(location)]
+        is_used = {"general": checks or endpoints, "dynamodb": endpoints}
+        return Share(
+            groups={name: group for name, group in self._groups.items() if group and is_used[name]},
+            checks={part.target.name: part.sent if withhold else part.whole for part in checks},
+            endpoints={part.target.name: part.sent if withhold else part.whole for part in endpoints},
+            services=self._timings(part.target.service or part.target.name for part in checks),
+            zones=self._zones([*checks, *endpoints]),
+        )
+
+    def digest(self, location: str) -> str:
+        """Return the digest of a share. For a canary that reads the file itself, it covers withheld checks too."""
+        share = self.share(location, withhold=location not in self._own_zones)
+        return hashlib.sha256(msgspec.json.encode(share)).hexdigest()[:16]
+
+    def withheld(self, joined: Collection[str]) -> dict[str, tuple[str, ...]]:
+        """Return the keys of the credential in each check that is withheld from one of the ``joined`` locations."""
+        sent = (part for part in self._checks if any(map(part.target.runs_at, joined)))
+        return {part.target.name: part.secret for part in sent if part.secret}
+
+    def _timings(self, names: Iterable[str]) -> dict[str, ServiceTiming]:
+        services = {name: self._inventory.services[name] for name in names}
+        return {
+            name: ServiceTiming(
+                objective=service.objective,
+                page_after_seconds=service.page_after_seconds,
+                slow_ms=service.slow_ms,
+                needs=tuple(sorted(self._inventory.needed_by(name) & services.keys())) if service.needs else (),
+            )
+            for name, service in services.items()
+        }
+
+    def _zones(self, parts: list[TargetPart]) -> dict[str, str]:
+        """Return the zones of the addresses that these targets list. An address without a port matches all ports."""
+        if not self._zone_of:
+            return {}
+        listed = (address for part in parts for address in part.whole["settings"].get("addresses", ()))
+        candidates = (name for address in listed for name in (address, host_and_port(address, 0)[0]))
+        return {address: self._zone_of[address] for address in candidates if address in self._zone_of}
+
+
+def _group(canary: CanaryConfig, name: str, unfilled: dict[str, Any], state_dir: Path) -> dict[str, Any]:
+    """Return the part of a group of settings, without the files that ``up`` made for the bundled store."""
+    keys = set(SETTING_GROUPS[name]) - set(unfilled["written"]["values"] if unfilled else ())
+    keys -= {key for key in keys if isinstance(path := getattr(canary, key), Path) and path.is_relative_to(state_dir)}
+    routers = tuple(hop for hop in canary.path_hops if hop.router != hop.address)  # the others are in Share.zones
+    settings = canary.model_copy(update={"path_hops": routers}).model_dump(
+        mode="json", include=keys, exclude_defaults=True
+    )
+    return ({"settings": settings} if settings else {}) | unfilled

@@ -1,0 +1,118 @@
+"""Keep the written form of the settings that depend on a machine's variables or home folder (shell).
+
+Joined canaries get that form and fill it in themselves. It is part of the configuration, so that ``resolved.json``,
+which has all variables filled in, still gives the same assignments.
+"""
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Self
+
+import msgspec
+from pydantic import BaseModel, ConfigDict
+
+from canary.config import CanaryConfig
+from canary.config.share import SETTING_GROUPS, Part, Written
+from canary.kinds.short_checks import SHARED_OPTIONS
+from fivenines.config.check_locations import check_locations, child, endpoint_locations, node_at
+from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
+from fivenines_core.io.yaml_tree import KeyPath, Node
+
+_DEPENDS_ON_MACHINE = re.compile(r"\$\{|^~[\w.-]*(/|$)")
+_DECIDED_BY_CENTRE = ("name", "service", "from")
+_SHARED_KEYS = {
+    "every": "cadence_seconds",
+    "within": "deadline_seconds",
+    "ca_file": "ca_file",
+    "version_header": "version_header",
+    "zones": "zones",
+}
+
+
+class Unfilled(BaseModel):
+    """A :class:`~canary.config.share.Part` for each such check or endpoint, by name, and for each such group."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    targets: dict[str, dict[str, Any]] = {}
+    groups: dict[str, dict[str, Any]] = {}
+
+    def renamed(self, names: Mapping[str, str]) -> Self:
+        """Return a copy in which checks have the new ``names``."""
+        return self.model_copy(update={"targets": {names.get(name, name): part for name, part in self.targets.items()}})
+
+
+def find_unfilled(tree: Node, canary: CanaryConfig) -> Unfilled:
+    """Return the written forms. ``tree`` is the file before its variables were filled in, and ``canary`` its result."""
+    if not _depends_on_machine(tree):
+        return Unfilled()
+    targets = {
+        check.name: _check_part(tree, location)
+        for check, location in zip(canary.checks, check_locations(tree), strict=False)
+    } | {
+        endpoint.name: _endpoint_part(tree, location)
+        for endpoint, location in zip(canary.endpoints, endpoint_locations(tree), strict=False)
+    }
+    section = _entries(child(tree, "canary"))
+    groups = {
+        group: _part({key: section[key] for key in keys if key in section and _depends_on_machine(section[key])}, {})
+        for group, keys in SETTING_GROUPS.items()
+    }
+    return Unfilled(
+        targets={name: part for name, part in targets.items() if part},
+        groups={name: part for name, part in groups.items() if part},
+    )
+
+
+def _check_part(tree: Node, location: KeyPath) -> dict[str, Any]:
+    node = node_at(tree, location)
+    own = {"url": node} if node and isinstance(node.value, str) else _entries(node)
+    if location[0] != "services":
+        return _part(own, {})
+    if len(location) == 2:  # the service is itself the check
+        own = {key: own[key] for key in own_check_keys(own)}
+    offered = _offered(_entries(node_at(tree, location[:2])), _entries(child(tree, "defaults")))
+    overridden = own.keys() & set(SHARED_OPTIONS) | ({"proxy_password_file"} if "proxy" in own else set())
+    return _part(own, {key: value for key, value in offered.items() if key not in overridden})
+
+
+def _offered(service: dict[str, Node], defaults: dict[str, Node]) -> dict[str, Node]:
+    """Return what :func:`fivenines.config.services.inherited_settings` chooses from."""
+    offered: dict[str, Node] = {}
+    for source in (defaults, service):
+        offered |= {
+            name: source[key] for key, name in _SHARED_KEYS.items() if key in source and not source[key].is_null
+        }
+        if "proxy" in source:
+            offered.pop("proxy_password_file", None)
+            offered |= {key: source[key] for key in ("proxy_password_file",) if key in source}
+        offered |= {key: source[key] for key in SHARED_OPTIONS if key in source}
+    return offered
+
+
+def _endpoint_part(tree: Node, location: KeyPath) -> dict[str, Any]:
+    entries = _entries(node_at(tree, location))
+    if location[0] != "services":
+        return _part(entries, {})
+    own = {key: entries[key] for key in ("dynamodb", *ENDPOINT_KEYS) if key in entries}
+    if "replicas" in own:
+        own["replicas"] = replace(own["replicas"], value=own["replicas"].as_list())
+    return _part(own, {key: entries[key] for key in ("zones",) if key in entries})
+
+
+def _part(own: dict[str, Node], inherited: dict[str, Node]) -> dict[str, Any]:
+    """Return the part as JSON values, or nothing if it is the same on every machine."""
+    own = {key: node for key, node in own.items() if key not in _DECIDED_BY_CENTRE}
+    if not any(map(_depends_on_machine, (*own.values(), *inherited.values()))):
+        return {}
+    part = Part(written=Written.of(own), inherited=Written.of(inherited) if inherited else None)
+    return msgspec.json.decode(msgspec.json.encode(part), type=dict[str, Any])
+
+
+def _depends_on_machine(node: Node) -> bool:
+    return any(_DEPENDS_ON_MACHINE.search(leaf.text()) and not leaf.is_null for _, leaf in node.leaves())
+
+
+def _entries(node: Node | None) -> dict[str, Node]:
+    return node.value if node and isinstance(node.value, dict) else {}
