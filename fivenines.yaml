@@ -322,6 +322,25 @@ collector:
   # Prometheus remote write 1.0 receivers to push the merged results to (docs/guide/deploy.md).
   remote_write: []
 
+# The TLS port that canaries in other locations dial (docs/reference/locations.md).
+gateway:
+  # PORT or HOST:PORT; null: no port. `fivenines up --listen` overrides it.
+  listen: null
+  # The address at which canaries reach it; null: the listening address, or this machine's host name.
+  url: null
+  # Folder for the list of locations and the generated certificate; null: `gateway` in state_dir.
+  data_dir: null
+  # Your own certificate and key; null: generated.
+  certificate_file: null
+  key_file: null
+  # False behind a proxy that terminates TLS.
+  tls: true
+  # The collector's URL; null: the address in the `collector` section.
+  collector: null
+  # In a pair, the URL of the other machine's gateway.
+  peer: null
+  connections_max: 1024
+
 # The alarm engine: objectives, the acceptable rate of false pages, and where pages go.
 cfa:
   # The name of the region in incidents and reports.

@@ -18,6 +18,7 @@ COMMANDS = {
     "status": "status:status",
     "endpoints": "status:endpoints",
     "incidents": "incidents:incidents",
+    "locations": "locations:app",
     "mitigation": "mitigation:mitigation",
     "gate": "gate:gate",
     "tables": "tables:tables",
@@ -39,6 +40,7 @@ COMMANDS = {
     "canary": "components:canary",
     "canary table": "canary_table:table",
     "collector": "components:collector",
+    "gateway": "components:gateway",
     "cfa": "components:cfa",
     "console": "components:console",
 }

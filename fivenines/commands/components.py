@@ -1,4 +1,4 @@
-"""The commands ``fivenines cluster|canary|collector|cfa|console run`` (shell).
+"""The commands ``fivenines cluster|canary|collector|gateway|cfa|console run`` (shell).
 
 Each runs one component in its own process, as in a production deployment.
 """
@@ -10,11 +10,14 @@ import typer
 
 from canary.client.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
+from collector.config.gateway import ListenAddress
 from fivenines.commands.options import (
     ConfigOption,
+    ListenOption,
     fail,
     first_cause,
     load_config_or_exit,
+    parse_listen_option,
     print_warnings,
     require_runnable_checks,
 )
@@ -35,6 +38,9 @@ canary = typer.Typer(
 collector = typer.Typer(
     help="Run the collector, which stores the results.\n\nExample: fivenines collector run", no_args_is_help=True
 )
+gateway = typer.Typer(
+    help="Run the gateway, which joined canaries dial.\n\nExample: fivenines gateway run", no_args_is_help=True
+)
 console = typer.Typer(help="Run the web console.\n\nExample: fivenines console run", no_args_is_help=True)
 cfa = typer.Typer(
     help="Run the alarm engine, which opens incidents and pages.\n\nExample: fivenines cfa run", no_args_is_help=True
@@ -49,6 +55,7 @@ RegionOption = Annotated[
 @cluster.callback()
 @canary.callback()
 @collector.callback()
+@gateway.callback()
 @cfa.callback()
 @console.callback()
 def _group() -> None:
@@ -96,6 +103,18 @@ def run_collector(config: ConfigOption = None) -> None:
     _serve("collector", _make_reloader(config, "collector"), None)
 
 
+@gateway.command("run")
+def run_gateway(config: ConfigOption = None, listen: ListenOption = None) -> None:
+    """Run the gateway. It gives joined canaries their checks, and passes their results on to the collector.
+
+    Without --listen or gateway.listen, it listens on port 8443 of all addresses.
+
+    Example: fivenines gateway run --config fivenines.yaml
+    """
+    address = parse_listen_option(listen)
+    _serve("gateway", _make_reloader(config, "gateway"), None, listen=address)
+
+
 @cfa.command("run")
 def run_cfa(config: ConfigOption = None) -> None:
     """Run the alarm engine. It evaluates the collector's results, opens incidents and sends pages.
@@ -128,10 +147,12 @@ def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> 
     return Reloader(config, path, purpose=purpose)
 
 
-def _serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:
+def _serve(
+    kind: str, reloader: Reloader, zone: str | None, region: str | None = None, listen: ListenAddress | None = None
+) -> None:
     configure_logging()
     try:
-        serve(kind, reloader, zone, region)
+        serve(kind, reloader, zone, region, listen)
     except ExceptionGroup as group:
         if not isinstance(error := first_cause(group), OSError | ValueError | MissingPackage | MissingBotocore):
             raise

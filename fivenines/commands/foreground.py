@@ -22,7 +22,6 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
 from fivenines.commands.options import load_config_or_exit, print_warnings, require_runnable_checks
 from fivenines.commands.region_status import render_regions
 from fivenines.commands.status import render_screen
-from fivenines.config import Config
 from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader
@@ -37,14 +36,10 @@ def print_progress(line: str) -> None:
 
 def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
     """Load the configuration for ``--config`` and ``--state-dir``; the latter is applied again on each reload."""
-
-    def amend(config: Config) -> Config:
-        return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
-
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings(config.origin.warnings)
     require_runnable_checks(config)
-    return Reloader(config, path, amend, print_progress)
+    return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress)
 
 
 async def run_in_foreground(

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from collector.config.gateway import ListenAddress
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import Purpose
@@ -26,6 +27,14 @@ ConfigOption = Annotated[
 StateDirOption = Annotated[
     Path | None,
     typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
+]
+ListenOption = Annotated[
+    str | None,
+    typer.Option(
+        "--listen",
+        metavar="[HOST:]PORT",
+        help="Accept canaries of other locations on this address, with TLS. Default: gateway.listen.",
+    ),
 ]
 QuietOption = Annotated[
     bool, typer.Option("--quiet", help="Print only progress and incident changes, without the live table.")
@@ -49,10 +58,17 @@ RegionOption = Annotated[
 def load_config_or_exit(path: Path | None, state_dir: Path | None = None, purpose: Purpose = FOR_COMMANDS) -> Config:
     """Load the configuration, optionally overriding ``state_dir``; if it is invalid, print each problem and exit 2."""
     try:
-        config = load(path, purpose)
+        return load(path, purpose).with_state_dir(state_dir)
     except ConfigError as error:
         fail(str(error))
-    return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
+
+
+def parse_listen_option(text: str | None) -> ListenAddress | None:
+    """Parse the value of ``--listen``, or exit with status 2."""
+    try:
+        return None if text is None else ListenAddress.parse(text)
+    except ValueError as error:
+        fail(f"--listen: {error}")
 
 
 def print_warnings(warnings: Iterable[str]) -> None:

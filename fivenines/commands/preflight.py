@@ -84,7 +84,9 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
     Raise RuntimeError if a destination needs a Python package that is not installed.
     """
     checks, tables, counters = await asyncio.gather(
-        run_configured_checks(config), check_tables(config.canary.share_of(*config.own_zones)), check_counters(config.collector)
+        run_configured_checks(config),
+        check_tables(config.canary.share_of(*config.own_zones)),
+        check_counters(config.collector),
     )
     return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by), check_jobs(config))
 

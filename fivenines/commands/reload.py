@@ -17,6 +17,7 @@ from fivenines.commands.options import (
     load_config_or_exit,
     print_json,
 )
+from fivenines.commands.rollout import wait_for_rollout
 from fivenines.config import Config, ConfigError, default_file, load, parse, read_config_text
 from fivenines.config.origin import Purpose
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, find_reload_sockets, send_reload_request
@@ -32,6 +33,8 @@ def reload(
 
     Reloads the fivenines processes on this machine and waits for the result. Exit status 1 if they reject the file;
     they then keep the old settings. Exit status 2 if no process is running.
+
+    With other locations, it waits up to five seconds more, and says which of them have applied the change.
 
     Example: fivenines config reload --config /etc/fivenines/fivenines.yaml
     """
@@ -49,11 +52,14 @@ def reload(
             "state_dir cannot change while running."
         )
     rejected = any(outcome.problems for outcome in outcomes)
+    for outcome in () if as_json else outcomes:
+        typer.echo(str(outcome), err=bool(outcome.problems))
+    rollout = None if rejected else wait_for_rollout(config, state_dir, {outcome.process for outcome in outcomes})
     if as_json:
-        print_json({"reloaded": not rejected, "processes": msgspec.to_builtins(outcomes)})
-    else:
-        for outcome in outcomes:
-            typer.echo(str(outcome), err=bool(outcome.problems))
+        canaries = {"canaries": msgspec.to_builtins(rollout)} if rollout else {}
+        print_json({"reloaded": not rejected, "processes": msgspec.to_builtins(outcomes), **canaries})
+    elif rollout:
+        typer.echo(str(rollout))
     if rejected:
         raise typer.Exit(FINDING)
 

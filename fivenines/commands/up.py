@@ -1,32 +1,61 @@
 """The command ``fivenines up``: monitor the configured services from this machine, or else run the demo (shell)."""
 
+from functools import partial
+
 import typer
 
 from cfa.config.destinations import Destination, destinations_by_name
+from collector.config.gateway import ListenAddress
 from fivenines.commands.check_jobs import welcome_lines
 from fivenines.commands.demo import run_demo
 from fivenines.commands.foreground import make_reloader, run_in_foreground
-from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
+from fivenines.commands.options import (
+    ConfigOption,
+    ListenOption,
+    QuietOption,
+    StateDirOption,
+    fail,
+    first_cause,
+    parse_listen_option,
+)
 from fivenines.config import Config
+from fivenines.embedded.gateway import EmbeddedGateway, public_url
 from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.part import run
 from fivenines.embedded.preflight import StartupConflict
+from fivenines_core.model.formatting import join_names
 from fivenines_core.model.masking import without_secrets
 
 
-def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: QuietOption = False) -> None:
+def up(
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    listen: ListenOption = None,
+    quiet: QuietOption = False,
+) -> None:
     """Start monitoring the services in fivenines.yaml.
 
     If no services are configured, start the bundled demo store and monitor that. Ctrl-C stops everything.
 
+    With --listen, canaries in other locations can join: see fivenines locations.
+
     Example: fivenines up
+
+    Example: fivenines up --listen 8443
     """
+    address = parse_listen_option(listen)
     reloader = make_reloader(config, state_dir)
     loaded = reloader.config
     if not loaded.services:
+        if address or loaded.gateway.listen:
+            fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
         return run_demo(reloader, quiet=quiet)
     try:
-        run(run_in_foreground(run_monitoring(reloader), _print_welcome, reloader, quiet=quiet))
+        run(
+            run_in_foreground(
+                run_monitoring(reloader, address), partial(_print_welcome, listen=address), reloader, quiet=quiet
+            )
+        )
     except StartupConflict as error:
         fail(f"fivenines up: {error}")
     except ExceptionGroup as group:
@@ -35,10 +64,10 @@ def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Qui
         raise typer.Exit from None
 
 
-def _print_welcome(config: Config) -> None:
+def _print_welcome(config: Config, listen: ListenAddress | None = None) -> None:
     typer.echo(f"\n  Watching  {' · '.join(config.services)}")
     typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
-    for line in welcome_lines(config):
+    for line in (*_location_lines(config, listen), *welcome_lines(config)):
         typer.echo(line)
     typer.echo(
         f"  Pages to  {' · '.join(_describe_destination(destination, config) for destination in destinations_by_name(config.cfa.destinations).values())}"
@@ -47,6 +76,22 @@ def _print_welcome(config: Config) -> None:
     typer.echo("  Change    edit the file, then: fivenines config reload")
     typer.echo(f"  Logs      {log_file(config.state_dir)}")
     typer.echo("  Stop      Ctrl-C\n")
+
+
+def _location_lines(config: Config, listen: ListenAddress | None) -> list[str]:
+    settings, inventory = EmbeddedGateway(listen).settings(config), config.cfa.inventory
+    if settings.listen:
+        return [
+            f"  Locations {' · '.join(inventory.locations)}   (add one: fivenines locations add NAME)",
+            f"  Canaries  join at {public_url(settings, settings.address)}",
+        ]
+    if inventory.joined:
+        address = config.gateway_folder.last_address() or settings.address
+        return [
+            f"  WARNING   {join_names(inventory.joined)} cannot report, because nothing listens for other locations.",
+            f"            Start with --listen {address}, or set gateway.listen and reload.",
+        ]
+    return []
 
 
 def _describe_destination(destination: Destination, config: Config) -> str:

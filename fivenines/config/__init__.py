@@ -19,6 +19,8 @@ from cfa.config import CfaConfig
 from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
+from collector.config.gateway import GatewayConfig
+from collector.gateway.folder import GatewayFolder
 from dashboards.config import ConsoleConfig, GrafanaConfig
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.doubts import doubts
@@ -93,6 +95,7 @@ class Config(Watched):
     cluster: ClusterConfig = ClusterConfig()
     canary: CanarySection = CanarySection()
     collector: CollectorConfig = CollectorConfig()
+    gateway: GatewayConfig = GatewayConfig()
     cfa: CfaConfig = CfaConfig()
     console: ConsoleConfig = ConsoleConfig()
     grafana: GrafanaConfig = GrafanaConfig()
@@ -130,6 +133,19 @@ class Config(Watched):
         config = self.model_copy(update={"joined_locations": tuple(sorted(set(names)))}).with_inventory()
         config._origin = replace(self._origin, location_warnings=_location_warnings(config))
         return config
+
+    @property
+    def gateway_folder(self) -> GatewayFolder:
+        """The folder with the registry of joined locations."""
+        return GatewayFolder(self.gateway.folder(self.state_dir))
+
+    def with_state_dir(self, state_dir: Path | None) -> Self:
+        """Return a copy for the option ``--state-dir``, with the locations that are registered there."""
+        if state_dir is None:
+            return self
+        config = self.model_copy(update={"state_dir": state_dir})
+        names = _registered_locations(config) or ()
+        return config if names == config.joined_locations else config.with_joined_locations(names)
 
     @property
     def own_zones(self) -> tuple[str, ...]:
@@ -171,12 +187,24 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     config = _validate(source)
     if "unfilled" not in config.model_fields_set:
         config = config.model_copy(update={"unfilled": find_unfilled(source.written, config.canary)})
+    if (names := _registered_locations(config)) is not None:
+        config = config.model_copy(update={"joined_locations": names})
     config = config.with_inventory()
     if errors := [*_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     config._origin = source.origin(doubts(source.tree, config.cfa))
     config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
+
+
+def _registered_locations(config: Config) -> tuple[str, ...] | None:
+    """Return the joined locations, or None if there is no registry that this user may read."""
+    try:
+        return config.gateway_folder.read_registry().names
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return None
+    except OSError as error:
+        raise ConfigError(str(error)) from error
 
 
 def _location_warnings(config: Config) -> tuple[str, ...]:

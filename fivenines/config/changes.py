@@ -11,6 +11,7 @@ RESTART_ONLY_KEYS = (
     "cluster",  # a restart of the store would be an outage
     "collector.data_dir",
     "collector.jetstream.shards",
+    "gateway.data_dir",
     "cfa.data_dir",
     "cfa.region",  # open incidents and the lease are named after it
     "canary.spool.dir",

@@ -18,7 +18,7 @@ COMMANDS = "commands"
 """Stands for ``status`` and the other commands that neither probe nor notify."""
 _STAND_IN_MARK = "unset-variable-"
 
-_SECTIONS = ("cluster", "canary", "collector", "cfa", "console", "traffic")
+_SECTIONS = ("cluster", "canary", "collector", "gateway", "cfa", "console", "traffic")
 _SCHEDULE_KEYS = {"name", "service", "from", "every", "within", "cadence_seconds", "deadline_seconds", "zones", "addresses", "hosts_per_zone"}  # fmt: skip
 """What the alarm engine must know of the checks."""
 _ALERT_KEYS = {"objective", "slow", "page_after", "quorum", "remind", "runbook", "owner", "title", "needs", "heartbeat"}
@@ -32,6 +32,8 @@ def is_needed(path: KeyPath, sections: Collection[str] | None, elsewhere: Collec
     readers = _readers(path)
     if readers is None:
         return True
+    if COMMANDS in readers:  # the gateway needs as much of the inventory and the addresses as they do
+        readers.add("gateway")
     if "from" not in path[-2:] and any(path[:length] in elsewhere for length in range(1, len(path) + 1)):
         readers -= {"canary"}
     return bool(readers) if sections is None else not readers.isdisjoint(sections)
@@ -80,6 +82,8 @@ def _readers(path: KeyPath) -> set[str] | None:
             return {"cfa", "canary", COMMANDS}
         case ("services" | "defaults", *_) | ("canary", "checks" | "endpoints", *_):
             return {"canary"} | schedule
+        case ("gateway", "data_dir"):
+            return None
         case ("grafana", *_):
             return {"grafana"}
         case ("report", *_):

@@ -6,6 +6,7 @@ The "stack" is the bundled demo store, the components that monitor it, and a gen
 from dataclasses import dataclass
 
 from cluster.config.topology import Address, Topology
+from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.config.regions import is_witness
 
@@ -67,6 +68,13 @@ def monitoring_components(config: Config) -> tuple[ComponentSpec, ...]:
             for zone, address in canaries
         ),
     )
+
+
+def gateway_component(address: ListenAddress) -> ComponentSpec:
+    """Return the gateway, which always runs as a task. Only IPv4 addresses that every machine has are checked ahead."""
+    host = address.host or "0.0.0.0"  # noqa: S104 -- the user's choice
+    listens = (Address(host, address.port),) if host in ("0.0.0.0", "127.0.0.1") else ()  # noqa: S104
+    return ComponentSpec("gateway", "gateway", None, "", 0, listens)
 
 
 def _zone_component(topology: Topology, index: int) -> ComponentSpec:

@@ -5,8 +5,10 @@ import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator
 
+from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.reloading import ComponentRunner, Reloader
 
 READY_TIMEOUT_SECONDS = 10.0
@@ -15,10 +17,12 @@ READY_TIMEOUT_SECONDS = 10.0
 class ComponentTasks(ComponentRunner):
     """Base class that runs each component as a task.
 
-    A failure during startup is raised by :meth:`start`; a later failure ends the :meth:`running` block.
+    A failure during startup is raised by :meth:`start`; a later failure ends the :meth:`running` block. ``listen``
+    is the option ``--listen``.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, listen: ListenAddress | None = None) -> None:
+        self.gateway = EmbeddedGateway(listen)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._group = asyncio.TaskGroup()
 
@@ -46,7 +50,8 @@ class ComponentTasks(ComponentRunner):
         A timeout is not an error: the component may be held up by the very outage that it has to report.
         """
         ready = asyncio.Event()
-        task = self._tasks[component.name] = asyncio.create_task(self.run(component, config, ready))
+        work = self.gateway.run(config, ready) if component.kind == "gateway" else self.run(component, config, ready)
+        task = self._tasks[component.name] = asyncio.create_task(work)
         task.add_done_callback(lambda _: ready.set())
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(READY_TIMEOUT_SECONDS):
@@ -58,6 +63,11 @@ class ComponentTasks(ComponentRunner):
     async def stop(self, component: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
         await self._cancel_and_wait(component.name)
+
+    async def distribute(self, resolved: Config) -> None:
+        """Hand the new assignments to the gateway, if it runs here."""
+        if "gateway" in self._tasks:
+            await self.gateway.publish(resolved)
 
     async def _cancel_and_wait(self, name: str) -> None:
         if task := self._tasks.get(name):

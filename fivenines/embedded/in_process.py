@@ -1,4 +1,4 @@
-"""Run the collector, alarm engine, console and canaries together in this process (shell).
+"""Run the collector, alarm engine, console, gateway and canaries together in this process (shell).
 
 This is how ``fivenines up`` and ``fivenines watch`` monitor the user's own services, without the bundled store.
 """
@@ -12,11 +12,13 @@ from pathlib import Path
 
 from prometheus_client import disable_created_metrics
 
+from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.config.check_names import check_settings, keep_check_names
 from fivenines.embedded import preflight, secrets
-from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
+from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
+from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.part import component_coroutine, configure_logging, tune_gc
 from fivenines.embedded.reloading import Reloader, ReloadRejected
@@ -33,7 +35,7 @@ def log_file(state_dir: Path) -> Path:
 
 
 @contextlib.asynccontextmanager
-async def run_monitoring(reloader: Reloader) -> AsyncIterator[Config]:
+async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None) -> AsyncIterator[Config]:
     """Run all monitoring components for the duration of the block, and yield the resolved configuration.
 
     Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts. If a component fails, the block ends
@@ -42,7 +44,7 @@ async def run_monitoring(reloader: Reloader) -> AsyncIterator[Config]:
     config = reloader.config
     state_dir = config.state_dir.resolve()
     with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
-        preflight.check_ports(monitoring_components(config))
+        preflight.check_ports(_with_gateway(config, EmbeddedGateway(listen)))
         secrets.ensure(state_dir)
         resolved = resolve_monitoring(keep_check_names(config, saved_checks(state_dir)), state_dir)
         save(state_dir, config, resolved)
@@ -53,13 +55,20 @@ async def run_monitoring(reloader: Reloader) -> AsyncIterator[Config]:
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
-        async with _MonitoringComponents(config, resolved).running(reloader):
+        async with _MonitoringComponents(config, resolved, listen).running(reloader):
             yield resolved
 
 
+def _with_gateway(config: Config, gateway: EmbeddedGateway) -> tuple[ComponentSpec, ...]:
+    """Return the monitoring components, and the gateway if it has an address, in startup order."""
+    settings = gateway.settings(config)
+    components = [*monitoring_components(config), *([gateway_component(settings.address)] if settings.listen else [])]
+    return tuple(sorted(components, key=lambda component: component.wave))
+
+
 class _MonitoringComponents(ComponentTasks):
-    def __init__(self, given: Config, resolved: Config) -> None:
-        super().__init__()
+    def __init__(self, given: Config, resolved: Config, listen: ListenAddress | None = None) -> None:
+        super().__init__(listen)
         self._current = self._previous = (given, resolved)
         """The last two configurations that were applied. A rollback must restore the checks' names too."""
 
@@ -76,7 +85,9 @@ class _MonitoringComponents(ComponentTasks):
         probes = (
             config.canary.checks or config.canary.endpoints
         )  # without probes, only the services' own counters are read
-        return tuple(component for component in monitoring_components(config) if probes or component.kind != "canary")
+        return tuple(
+            component for component in _with_gateway(config, self.gateway) if probes or component.kind != "canary"
+        )
 
     def save(self, given: Config, resolved: Config) -> None:
         if given is not self._current[0]:

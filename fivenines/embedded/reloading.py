@@ -2,7 +2,8 @@
 
 The components are the canaries, the collector, the alarm engine (section ``cfa``) and so on. A reload validates the
 file, restarts the components whose settings changed, and rolls back if one fails to start. Components keep their state
-on disk, so a restart loses no result and repeats no page.
+on disk, so a restart loses no result and repeats no page. Locations that are added or removed are applied in the same
+way, but without reading the file, which may be half edited.
 """
 
 import asyncio
@@ -12,11 +13,12 @@ import logging
 import os
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from prometheus_client import Gauge
 
+from collector.gateway.folder import CachedRegistry
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
 from fivenines.config.changes import (
     RESTART_ONLY_KEYS,
@@ -30,11 +32,15 @@ from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded import preflight
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.config_files import find_problems
+from fivenines.embedded.gateway import COLLECTOR_KEYS
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.process_metrics import PROCESS
 
 logger = logging.getLogger("fivenines")
+
+REGISTRY_POLL_SECONDS = 0.25
+REGISTRY_RETRY_SECONDS = 30.0
 
 
 class ReloadRejected(Exception):
@@ -80,6 +86,9 @@ class ComponentRunner(ABC):
 
     def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single component saves nothing
         """Save the user's and the resolved configuration for other processes to read."""
+
+    async def distribute(self, resolved: Config) -> None:  # noqa: B027 -- only a gateway has something to distribute
+        """Pass the new configuration on to joined canaries, once the alarm engine runs with it."""
 
     def report(self, *, successful: bool) -> None:
         """Publish the success or failure of the last reload as a metric."""
@@ -137,6 +146,7 @@ class Reloader:
             serve_reload_socket(self.config.state_dir, runner.name, handle_request),
         ):
             tasks.add(group.create_task(on_sighup()))
+            tasks.add(group.create_task(self._follow_registry(runner)))
             yield
             for task in tasks:
                 task.cancel()
@@ -144,22 +154,53 @@ class Reloader:
     async def _handle_request(self, runner: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
         if request.file not in (None, str(self._path.resolve())):
             return None
-        async with self._lock:
-            try:
-                outcome = await self._reload(runner, apply=request.apply)
-            except ReloadRejected as rejection:
-                outcome = ReloadOutcome(runner.name, os.getpid(), problems=str(rejection).splitlines())
+        outcome = await self._try_reload(runner, self._load_file, apply=request.apply)
         if request.apply or outcome.problems:
-            logger.log(logging.ERROR if outcome.problems else logging.INFO, "%s", outcome)
-            with contextlib.suppress(OSError):  # a full disk or a closed terminal must not end the monitoring
+            with contextlib.suppress(OSError):  # a full disk must not end the monitoring
                 runner.report(successful=not outcome.problems)
-                if self._print_progress is not None:
-                    self._print_progress(str(outcome))
+            self._announce(str(outcome), failed=bool(outcome.problems))
         return outcome
 
-    async def _reload(self, runner: ComponentRunner, *, apply: bool) -> ReloadOutcome:
+    async def _follow_registry(self, runner: ComponentRunner) -> None:
+        """Apply each change of the joined locations, made by a command or by the other gateway of a pair."""
+        registry = CachedRegistry(self.config.gateway_folder)
+        while True:
+            await asyncio.sleep(REGISTRY_POLL_SECONDS)
+            names = registry().names
+            if registry.problem is None and names != self.config.joined_locations:
+                outcome = await self._try_reload(runner, partial(self._with_locations, names), apply=True)
+                if outcome.problems:
+                    self._announce(f"cannot apply the changed locations; trying again. {outcome}", failed=True)
+                    await asyncio.sleep(REGISTRY_RETRY_SECONDS)
+                else:
+                    self._announce(f"{runner.name}: joined locations: {', '.join(names) or 'none'}", failed=False)
+
+    def _announce(self, message: str, *, failed: bool) -> None:
+        logger.log(logging.ERROR if failed else logging.INFO, "%s", message)
+        if self._print_progress is not None:
+            with contextlib.suppress(OSError):  # a closed terminal must not end the monitoring
+                self._print_progress(message)
+
+    def _with_locations(self, names: tuple[str, ...]) -> Config:
+        return self.config.with_joined_locations(names)
+
+    def _load_file(self) -> Config:
+        text = read_config_text(self._path)
+        config = self._apply_overrides(parse(text, str(self._path), self._purpose))
+        if not text.strip():
+            raise ConfigError(f"{self._path} is empty; is it still being written?")
+        return config
+
+    async def _try_reload(self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool) -> ReloadOutcome:
+        async with self._lock:
+            try:
+                return await self._reload(runner, load, apply=apply)
+            except ReloadRejected as rejection:
+                return ReloadOutcome(runner.name, os.getpid(), problems=str(rejection).splitlines())
+
+    async def _reload(self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool) -> ReloadOutcome:
         try:
-            new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, runner)
+            new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, runner, load)
         except Exception as error:  # whatever is wrong with the new file, keep the old settings
             raise ReloadRejected(_error_message(error)) from error
         if not apply:
@@ -175,12 +216,11 @@ class Reloader:
         await _restart_sections(runner, new_config, self.config, sections, rollback=True)
         raise ReloadRejected(reason)
 
-    def _load_and_validate(self, runner: ComponentRunner) -> tuple[Config, list[str], set[str]]:
-        """Validate the file; return its configuration, the relevant changed keys, and the sections to restart."""
-        text = read_config_text(self._path)
-        new_config = self._apply_overrides(parse(text, str(self._path), self._purpose))
-        if not text.strip():
-            raise ConfigError(f"{self._path} is empty; is it still being written?")
+    def _load_and_validate(
+        self, runner: ComponentRunner, load: Callable[[], Config] | None = None
+    ) -> tuple[Config, list[str], set[str]]:
+        """Return the new configuration (by default the file's), the relevant changed keys, and the sections to restart."""
+        new_config = (load or self._load_file)()
         old, new = runner.resolve(self.config), runner.resolve(new_config)
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
@@ -192,9 +232,10 @@ class Reloader:
         problems += runner.problems(old, new)
         if problems:
             raise ReloadRejected("\n".join(problems))
-        sections = {
-            key.partition(".")[0] for key in (*keys, *changed_keys(old.model_dump(), new.model_dump()))
-        } & own_sections
+        resolved_keys = changed_keys(old.model_dump(), new.model_dump())
+        sections = {key.partition(".")[0] for key in (*keys, *resolved_keys)} & own_sections
+        if "gateway" in own_sections and (collector_keys := keys_under(resolved_keys, COLLECTOR_KEYS)):
+            keys, sections = keys or collector_keys, sections | {"gateway"}
         if "cfa" in own_sections and monitored_scopes(old) != monitored_scopes(
             new
         ):  # the alarm engine must restart to close the incidents of removed services
@@ -204,7 +245,8 @@ class Reloader:
         if problems := list(find_problems(new_config, sections)):
             raise ReloadRejected("\n".join(problems))
         preflight.check_new_ports(runner.components(old), runner.components(new))
-        return new_config, keys if sections else [], sections
+        reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart
+        return new_config, keys if sections or reassigned else [], sections
 
 
 async def _restart_sections(
@@ -218,7 +260,10 @@ async def _restart_sections(
     stopping = [component for component in runner.components(runner.resolve(old)) if component.section in sections]
     for component in reversed([*starting, *stopping]):
         await runner.stop(component)
-    for component in starting:
+    for component in (component for component in starting if component.wave == 0):
+        await runner.start(component, resolved)
+    await runner.distribute(resolved)  # before the canaries here, whose start may wait for a target that is down
+    for component in (component for component in starting if component.wave > 0):
         await runner.start(component, resolved)
     return [component.name for component in starting]
 

@@ -4,9 +4,10 @@ import asyncio
 
 from prometheus_client import disable_created_metrics
 
+from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
-from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
+from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.part import component_coroutine, run, run_until_stopped, tune_gc
 from fivenines.embedded.reloading import Reloader
@@ -15,8 +16,8 @@ from fivenines.embedded.reloading import Reloader
 class _SingleComponent(ComponentTasks):
     """A runner for exactly one component, with the configuration used as the user wrote it."""
 
-    def __init__(self, kind: str, zone: str | None, region: str | None) -> None:
-        super().__init__()
+    def __init__(self, kind: str, zone: str | None, region: str | None, listen: ListenAddress | None = None) -> None:
+        super().__init__(listen)
         self.name = "-".join(filter(None, (kind, region, zone)))
         self._kind, self._region = kind, region
         self._default_spec = ComponentSpec(self.name, kind, zone, "", 0)
@@ -26,9 +27,11 @@ class _SingleComponent(ComponentTasks):
 
     def problems(self, old: Config, new: Config) -> list[str]:
         # Components on different machines share only the file, so here the file alone must decide the checks' names.
-        return renamed_check_problems(old, new) if self._kind in ("canary", "cfa") else []
+        return renamed_check_problems(old, new) if self._kind in ("canary", "cfa", "gateway") else []
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
+        if self._kind == "gateway":
+            return (gateway_component(self.gateway.settings(config).address),)
         return (
             next(
                 (component for component in monitoring_components(config) if component.name == self.name),
@@ -44,12 +47,14 @@ class _SingleComponent(ComponentTasks):
         await coroutine
 
 
-def serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:
+def serve(
+    kind: str, reloader: Reloader, zone: str | None, region: str | None = None, listen: ListenAddress | None = None
+) -> None:
     """Run the component until it is stopped; its error is raised in an ``ExceptionGroup``."""
 
     async def main() -> None:
         reloader.catch_sighup()
-        async with _SingleComponent(kind, zone, region).running(reloader):
+        async with _SingleComponent(kind, zone, region, listen).running(reloader):
             await asyncio.Event().wait()
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics

@@ -1,0 +1,67 @@
+"""Run the gateway as a task of this process, and hand it the assignments of each configuration (shell)."""
+
+import asyncio
+import socket
+
+from collector.config.gateway import GatewayConfig, ListenAddress
+from collector.gateway.boards import AssignmentBoard, Workload
+from collector.gateway.upstream import CollectorAddress
+from fivenines.config import Config
+from fivenines.config.assignments import assignment_for
+from fivenines_core.io.client_tls import client_tls
+
+COLLECTOR_KEYS = (
+    "collector.host",
+    "collector.port",
+    "collector.token_file",
+    "collector.tls_certificate_file",
+    "canary.collector_tls",
+)
+"""The settings of other sections that the gateway reads when it starts."""
+
+
+class EmbeddedGateway:
+    """The gateway's side of a runner. ``listen`` is the option ``--listen``, which overrides the setting."""
+
+    def __init__(self, listen: ListenAddress | None) -> None:
+        self._listen = listen
+        self._board = AssignmentBoard()
+
+    def settings(self, config: Config) -> GatewayConfig:
+        """Return the ``gateway`` section in effect."""
+        return config.gateway.model_copy(update={"listen": str(self._listen)}) if self._listen else config.gateway
+
+    async def run(self, config: Config, ready: asyncio.Event) -> None:
+        """Run the gateway until it is cancelled."""
+        from collector.gateway.process import run  # noqa: PLC0415 -- most processes run none
+
+        await self.publish(config)
+        await run(self.settings(config), config.state_dir, _collector_address(config), self._board, ready)
+
+    async def publish(self, config: Config) -> None:
+        """Give the joined canaries their assignments under ``config``."""
+        self._board.publish(await asyncio.to_thread(self._workloads, config), config.canary.zones)
+
+    def _workloads(self, config: Config) -> dict[str, Workload]:
+        return {location: _workload(config, location) for location in config.cfa.inventory.joined}
+
+
+def _workload(config: Config, location: str) -> Workload:
+    share = config.canary.share_of(location)
+    names = [check.name for check in share.checks] + [endpoint.name for endpoint in share.endpoints]
+    return Workload(assignment_for(config, location), frozenset(names))
+
+
+def _collector_address(config: Config) -> CollectorAddress:
+    collector, tls = config.collector, config.canary.collector_tls
+    address = ListenAddress(collector.host, collector.port)
+    if address.is_wildcard:
+        address = address._replace(host="::1" if address.host == "::" else "127.0.0.1")
+    url = config.gateway.collector or f"{'https' if collector.tls_certificate_file else 'http'}://{address}"
+    context = client_tls(tls.ca_file, tls.certificate_file, tls.key_file) if url.startswith("https:") else None
+    return CollectorAddress(url.rstrip("/"), collector.token_file, context)
+
+
+def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
+    """Return the URL that canaries dial to reach a gateway that listens on ``address``."""
+    return settings.url or f"https://{address._replace(host=socket.gethostname()) if address.is_wildcard else address}"
