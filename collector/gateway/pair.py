@@ -36,7 +36,7 @@ TIMEOUT_SECONDS = 5.0
 MESSAGE_BYTES_MAX = 1024 * 1024
 _NONCE_BYTES = 12
 _REQUEST = b"request"
-_OTHER_TOKEN = "the two gateways have different tokens in collector.token_file; give both machines the same"
+_KEYS_DIFFER = "the two gateways have different tokens in collector.token_file; give both machines the same"
 
 
 class _State(msgspec.Struct, frozen=True):
@@ -78,7 +78,7 @@ class Pair:
         message = self._seal(_REQUEST)
         async with session.post(self._peer_url + PAIR_PATH, data=message, ssl=False, allow_redirects=False) as response:
             if response.status != 200:
-                causes = {401: _OTHER_TOKEN, 404: "set gateway.peer on that machine too"}
+                causes = {401: _KEYS_DIFFER, 404: "set gateway.peer on that machine too"}
                 raise ValueError(causes.get(response.status, f"status {response.status}"))
             sealed = bytearray()
             async for chunk in response.content.iter_any():
@@ -123,5 +123,5 @@ class Pair:
         try:
             plain = self._cipher().decrypt(message[:_NONCE_BYTES], message[_NONCE_BYTES:], context)
         except InvalidTag:
-            raise ValueError(_OTHER_TOKEN) from None
+            raise ValueError(_KEYS_DIFFER) from None
         return msgspec.json.decode(plain, type=_State)
