@@ -45,6 +45,7 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.statistics.burn_rate import burn_rate_severities
+from cfa.statistics.current_cells import current_cells
 from cfa.statistics.evidence import shared_threshold
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.feed_time import feed_time
@@ -231,7 +232,7 @@ class Evaluator(EvaluatorState):
             "cells_answered": answered,
             "cells_expected": expected or len(self.statistics.matrix.cells),
             **self.overview(at),
-            "matrix": [cell for cell in cells if f"endpoint={cell['endpoint']}" not in self.config.removed],
+            "matrix": current_cells(cells, self.config),
             "availability": self.availability(at, limit),
             "seen_late": slow_to_detect_tables(self.counters.counter_set),
             "recused": self.observers.view(),
@@ -307,6 +308,7 @@ class Evaluator(EvaluatorState):
         statistics = self.statistics
         rows = self.observers.trusted_rows(statistics.cube, statistics.without_checks(statistics.attempts.rows()))
         episode_start = self.episode_at if self.episode_at is not None else self.at
+        silent = self._silent_zones()
         return EvaluationContext(
             at=self.at,
             since=max(self.at - SCAN_WINDOW_SECONDS, episode_start - SCAN_LEAD_SECONDS),
@@ -326,7 +328,8 @@ class Evaluator(EvaluatorState):
             servers=self.servers,
             request_outcomes=self.request_outcomes,
             untrusted_hosts=tuple(sorted(self.observers.untrusted)),
-            silent_zones=self._silent_zones(),
+            silent_zones=silent,
+            lone_endpoints=self.config.inventory.lone_endpoints({*self.observers.zones.values()} - {*silent}),
             blamed=tuple(
                 alert.node
                 for alert in (*self.canaries.open, *self.canaries.closed)

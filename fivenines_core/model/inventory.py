@@ -88,6 +88,11 @@ class Inventory:
         """Return the existing locations that are to run a check."""
         return tuple(name for name in self.locations if not check.locations or name in check.locations)
 
+    def lone_endpoints(self, reporting: set[str]) -> tuple[str, ...]:
+        """Return the DynamoDB endpoints that only one of several ``reporting`` locations probes."""
+        lone = (name for name, chosen in self.endpoints.items() if len(reporting.intersection(chosen)) == 1)
+        return tuple(lone) if len(reporting) > 1 else ()
+
     def title_of(self, name: str) -> str:
         """Return the title of a service, or its name if it has none."""
         return (self.services[name].title or name) if name in self.services else name

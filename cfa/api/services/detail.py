@@ -16,6 +16,7 @@ from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.cube import NO_NODE, scope_of
+from cfa.statistics.current_cells import current_cells
 from cfa.statistics.objective import cell_verdict
 from cfa.statistics.windows import BAD
 
@@ -35,7 +36,7 @@ def service_detail(
     return row | {
         "at": board.at,
         "windows": windows_view(board.counts[:, number]),
-        "matrix": [cell for cell in matrix if f"endpoint={cell['endpoint']}" not in removed],
+        "matrix": current_cells(matrix, evaluator.config),
         "parts": [
             component for component in components if f"endpoint={component['scope'].get('endpoint')}" not in removed
         ],

@@ -61,6 +61,7 @@ class EvaluationContext:
     * ``request_outcomes``: the routers' reports on what became of failed requests.
     * ``untrusted_hosts``: the canary hosts whose results are ignored.
     * ``silent_zones``: the zones whose canaries have stopped reporting.
+    * ``lone_endpoints``: the endpoints whose ``from`` names only one of the zones that report.
     """
 
     at: float
@@ -82,6 +83,7 @@ class EvaluationContext:
     request_outcomes: RequestOutcomes
     untrusted_hosts: tuple[str, ...]
     silent_zones: tuple[str, ...]
+    lone_endpoints: tuple[str, ...] = ()
     blamed: tuple[int, ...]
     """The scopes of the open or closed incidents that had a failure in the last minute.
 
@@ -189,6 +191,7 @@ class EvaluationContext:
             attempts_while_failing=np.bincount(inverse, (rows["good"] + rows["bad"]) * while_failing).astype(np.int64),
             favoured=favoured,
             excluded_kinds=excluded_kinds,
+            lone_endpoints=self.lone_endpoints,
         )
 
     def _sole_observer_kinds(self, rows: Rows) -> tuple[str, ...]:

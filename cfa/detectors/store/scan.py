@@ -145,12 +145,14 @@ class ScopeScan:
         attempts_while_failing: Ints | None = None,
         favoured: Collection[int] = (),
         excluded_kinds: Collection[str] = (),
+        lone_endpoints: Collection[str] = (),
     ) -> None:
         """Precompute the counts and penalties of all scopes.
 
         ``failures`` and ``attempts`` have one element per path. So has ``attempts_while_failing``, which counts only
         the attempts between the first failure and the last. The ``favoured`` scopes were the previous scan's result and
-        get a bonus. Scope kinds in ``excluded_kinds`` cannot be picked.
+        get a bonus. Scope kinds in ``excluded_kinds`` cannot be picked. Attempts at ``lone_endpoints``, which only one
+        location probes, are no evidence against its canaries, because no others can contradict them.
         """
         self.cube, self.p0, self._favoured = cube, allowed, list(favoured)
         self._excluded_ranks = [RANK[kind] for kind in excluded_kinds]
@@ -160,11 +162,14 @@ class ScopeScan:
             :, None
         ]
         scopes_of_path = cube.membership[path_indices].astype(np.int64)
+        self._kind_ranks = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
+        if lone := [node for name in lone_endpoints if (node := cube.node_index(("endpoint", (name,)))) != NO_NODE]:
+            is_observer = np.isin(self._kind_ranks[scopes_of_path], (RANK["observer"], RANK["observer_zone"]))
+            scopes_of_path[is_observer & np.isin(scopes_of_path, lone).any(axis=1, keepdims=True)] = NO_NODE
         self._scope_count = len(cube.nodes)
         self._count_bins = (
             np.where(scopes_of_path == NO_NODE, self._scope_count, scopes_of_path) * 4 + self._connection_side_offsets
         )
-        self._kind_ranks = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
         self._totals = self._count(np.ones(len(path_indices), np.bool_))
         self._penalty = self._compute_penalties()
 
