@@ -319,7 +319,7 @@ collector:
   request_seconds: 10.0
   # Expose the merged results on /metrics to clients with read access.
   expose_merged: true
-  # Prometheus remote write 1.0 receivers to push the merged results to (docs/guide/deploy.md).
+  # Prometheus remote write 1.0 receivers to push the merged results to (docs/reference/prometheus.md).
   remote_write: []
 
 # The TLS port that canaries in other locations dial (docs/reference/locations.md).

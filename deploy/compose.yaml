@@ -1,5 +1,5 @@
 # Every part in a container of its own, on one machine: to try a deployment. In production a zone's canary runs in that zone.
-# docker compose --file deploy/compose.yaml up --build        (first make deploy/secrets: docs/guide/deploy.md)
+# docker compose --file deploy/compose.yaml up --build        (first make deploy/secrets: docs/reference/shared-file.md)
 name: fivenines
 
 x-part: &part
@@ -47,7 +47,7 @@ services:
     volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro, ./secrets:/etc/fivenines/secrets:ro, canary-az3:/var/lib/fivenines]
   prometheus:
     image: prom/prometheus
-    command: [--config.file=/etc/prometheus/prometheus.yml, --web.enable-remote-write-receiver]
+    command: [--config.file=/etc/prometheus/prometheus.yml, --web.enable-remote-write-receiver, --storage.tsdb.path=/prometheus, --storage.tsdb.retention.time=45d]
     volumes: [./prometheus.yml:/etc/prometheus/prometheus.yml:ro, ../dashboards/generated/rules:/etc/prometheus/rules:ro, prometheus:/prometheus]
     ports: ["127.0.0.1:9090:9090"]
 

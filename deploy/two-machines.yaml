@@ -1,4 +1,4 @@
-# Two machines, each with every part: either can fail, and the other pages. docs/guide/deploy.md has the commands.
+# Two machines, each with every part: either can fail, and the other pages. docs/reference/shared-file.md has the commands.
 # Change the lines marked `change`. The commands fill in the words between @ signs, for each machine.
 state_dir: /var/lib/fivenines
 
@@ -23,6 +23,9 @@ collector:
   data_dir: /var/lib/fivenines/collector
   token_file: /etc/fivenines/secrets/write_token
   read_token_file: /etc/fivenines/secrets/read_token
+
+# Used only if you enable fivenines-gateway, for joined canaries (docs/guide/locations.md).
+gateway: {listen: "0.0.0.0:8443", url: "https://@HERE@:8443", peer: "https://@OTHER@:8443"}
 
 cfa:
   host: 0.0.0.0

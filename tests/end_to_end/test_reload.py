@@ -24,8 +24,8 @@ pytestmark = pytest.mark.end_to_end
 FIVENINES = str(Path(sys.executable).parent / "fivenines")
 
 
-def until(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + 90
+def until(condition: Callable[[], object], seconds: float = 90) -> None:
+    end = time.monotonic() + seconds
     while time.monotonic() < end:
         with suppress(OSError):
             if condition():

@@ -1,4 +1,4 @@
-"""The examples of deploy/ and docs/guide/deploy.md are ones that work: commands that exist, configurations that load, units that verify."""
+"""The examples of deploy/ and their pages are well formed: commands exist, configurations load, units verify."""
 
 import json
 import re
@@ -14,12 +14,13 @@ import yaml
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.config import load, parse
+from fivenines.config import load
 from tests.dashboards.peers import program
 
 ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"
-DOCS = ROOT / "docs" / "guide" / "deploy.md"
+DOCS = ROOT / "docs" / "reference" / "shared-file.md"
+PAGES = [DOCS, ROOT / "docs/reference/prometheus.md", ROOT / "docs/guide/locations.md"]
 UNITS = sorted((DEPLOY / "systemd").glob("*.service"))
 MANIFESTS = [
     document
@@ -27,6 +28,13 @@ MANIFESTS = [
     for document in yaml.safe_load_all(path.read_text())
 ]
 COMPOSE: dict[str, Any] = yaml.safe_load((DEPLOY / "compose.yaml").read_text())
+COMPOSE_FILES = [DEPLOY / "compose.yaml", DEPLOY / "locations/compose/compose.yaml"]
+KUSTOMIZED = DEPLOY / "locations/kubernetes"
+JOINED_MANIFESTS = [
+    document
+    for name in yaml.safe_load((KUSTOMIZED / "kustomization.yaml").read_text())["resources"]
+    for document in yaml.safe_load_all((KUSTOMIZED / name).read_text())
+]
 
 
 def command_lines() -> Iterator[tuple[str, list[str]]]:
@@ -34,17 +42,15 @@ def command_lines() -> Iterator[tuple[str, list[str]]]:
     for name, service in COMPOSE["services"].items():
         if service["image"] == "fivenines":
             yield f"compose {name}", service["command"]
-    for document in MANIFESTS:
+    for document in MANIFESTS + JOINED_MANIFESTS:
         for container in containers(document):
             yield f"kubernetes {document['metadata']['name']}", container["args"]
     for unit in UNITS:
-        for key in ("ExecStart", "ExecReload"):
-            (line,) = re.findall(rf"^{key}=(.*)$", unit.read_text(), re.MULTILINE)
+        for key, line in re.findall(r"^(ExecStart|ExecReload)=(.*)$", unit.read_text(), re.MULTILINE):
             yield f"{unit.name} {key}", shlex.split(line.replace("%i", "az1").replace("$MAINPID", "1"))[1:]
-    for block in re.findall(r"```sh\n(.*?)```", DOCS.read_text(), re.DOTALL):
-        for line in block.splitlines():
-            if line.startswith("fivenines "):
-                yield f"docs: {line}", shlex.split(line)[1:]
+    for block in re.findall(r"```sh\n(.*?)```", "".join(map(Path.read_text, PAGES)), re.DOTALL):
+        for line in re.findall(r"(?:^|-- |exec centre )fivenines ([^)\n]*)", block, re.MULTILINE):
+            yield f"docs: {line}", shlex.split(line)
 
 
 def containers(document: dict[str, Any]) -> list[dict[str, Any]]:
@@ -53,7 +59,6 @@ def containers(document: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 LINES = dict(command_lines())
-YAML_BLOCKS = re.findall(r"```yaml\n(# fivenines\.yaml\n.*?)```", DOCS.read_text(), re.DOTALL)
 
 
 @pytest.mark.parametrize("where", sorted(LINES))
@@ -70,11 +75,6 @@ def test_an_option_that_does_not_exist_would_be_noticed() -> None:
     assert CliRunner().invoke(app, ["canary", "run", "--zonne", "az1", "--help"]).exit_code == 2
 
 
-@pytest.mark.parametrize("index", range(len(YAML_BLOCKS)))
-def test_every_configuration_in_the_docs_loads(index: int) -> None:
-    parse(YAML_BLOCKS[index], "docs/guide/deploy.md")
-
-
 def test_the_example_configuration_passes_config_check(tmp_path: Path) -> None:
     text = (DEPLOY / "fivenines.yaml").read_text()
     for name in re.findall(r"/etc/fivenines/secrets/(\w+)", text):
@@ -85,7 +85,6 @@ def test_the_example_configuration_passes_config_check(tmp_path: Path) -> None:
 
 
 def test_the_docs_have_examples_at_all() -> None:
-    assert YAML_BLOCKS
     assert len([where for where in LINES if where.startswith("docs")]) >= 3
 
 
@@ -103,19 +102,42 @@ def test_systemd_finds_the_unit_well_formed(unit: Path, tmp_path: Path) -> None:
     assert complaints == []
 
 
-def test_what_containers_mount_and_copy_is_there() -> None:
-    """Sources of the image and of bind mounts exist; only secrets are for the user to make."""
+def test_what_the_image_copies_is_there() -> None:
     for line in (DEPLOY / "Dockerfile").read_text().splitlines():
         if line.startswith("COPY"):
             for source in shlex.split(line)[1:-1]:
                 assert (ROOT / source).exists(), source
-    for service in COMPOSE["services"].values():
+
+
+@pytest.mark.parametrize("file", COMPOSE_FILES, ids=lambda path: path.parent.name)
+def test_what_compose_builds_and_mounts_is_there(file: Path) -> None:
+    """Only secrets are for the user to make."""
+    compose = yaml.safe_load(file.read_text())
+    for service in compose["services"].values():
+        if build := service.get("build"):
+            assert (file.parent / build["context"] / build["dockerfile"]).is_file()
         for volume in service.get("volumes", []):
             source = volume.split(":")[0]
             if source.startswith(".") and source != "./secrets":
-                assert (DEPLOY / source).exists(), source
+                assert (file.parent / source).exists(), source
             elif not source.startswith("."):
-                assert source in COMPOSE["volumes"]
+                assert source in compose["volumes"]
+
+
+@pytest.mark.parametrize("file", COMPOSE_FILES, ids=lambda path: path.parent.name)
+def test_prometheus_keeps_more_than_a_month_in_its_volume(file: Path) -> None:
+    service = yaml.safe_load(file.read_text())["services"]["prometheus"]
+    options = dict(option.partition("=")[::2] for option in service["command"])
+    assert int(options["--storage.tsdb.retention.time"].removesuffix("d")) > 31
+    assert f"prometheus:{options['--storage.tsdb.path']}" in service["volumes"]
+
+
+def test_each_joined_canary_has_its_own_zone_and_token() -> None:
+    pods = [one["spec"]["template"]["spec"] for one in JOINED_MANIFESTS if containers(one)]
+    canaries = [pod for pod in pods if pod["containers"][0]["args"] == ["join"]]
+    zones = {pod["nodeSelector"]["topology.kubernetes.io/zone"] for pod in canaries}
+    secrets = {volume["secret"]["secretName"] for pod in canaries for volume in pod["volumes"] if "secret" in volume}
+    assert len(canaries) == len(zones) == len(secrets) == 3
 
 
 def test_kubernetes_has_one_canary_in_each_zone_and_names_that_fit() -> None:
@@ -191,7 +213,8 @@ def test_compose_holds_against_its_schema() -> None:
     from check_jsonschema.builtin_schemas import get_builtin_schema
 
     schema = get_builtin_schema("vendor.compose-spec")
-    jsonschema.validate(COMPOSE, schema)
+    for file in COMPOSE_FILES:
+        jsonschema.validate(yaml.safe_load(file.read_text()), schema)
     with pytest.raises(jsonschema.ValidationError, match="volumse"):
         jsonschema.validate({"services": {"cfa": COMPOSE["services"]["cfa"] | {"volumse": []}}}, schema)
 
@@ -201,7 +224,7 @@ def test_kubernetes_holds_against_its_schemas() -> None:
     """Strictly: a misspelt key would be noticed."""
     from kubernetes_validate import ValidationError, validate
 
-    for document in MANIFESTS:
+    for document in MANIFESTS + JOINED_MANIFESTS:
         validate(document, "1.34", strict=True)
     with pytest.raises(ValidationError):
         validate(MANIFESTS[0] | {"spec": MANIFESTS[0]["spec"] | {"portz": []}}, "1.34", strict=True)

@@ -1,0 +1,7 @@
+# /etc/fivenines/fivenines.yaml for fivenines-centre.service. After a change: systemctl reload fivenines-centre
+state_dir: /var/lib/fivenines
+
+services:
+  shop: https://shop.example/health                  # change: what to watch (docs/guide/services.md)
+notify:
+  - webhook: https://hooks.example/pages             # change: where pages go (docs/guide/delivery.md)

@@ -1,0 +1,13 @@
+# The centre's configuration. After a change: docker compose exec centre fivenines config reload
+state_dir: /var/lib/fivenines
+
+services:
+  shop: https://shop.example/health                  # change: what to watch (docs/guide/services.md)
+notify:
+  - webhook: https://hooks.example/pages             # change: where pages go (docs/guide/delivery.md)
+
+console:
+  host: 0.0.0.0                                      # compose.yaml publishes it on 127.0.0.1 only
+collector:
+  remote_write:
+    - {name: prometheus, url: "http://prometheus:9090/api/v1/write", labels: {region: local, job: fivenines}}

@@ -1,0 +1,47 @@
+# The centre. Its volume holds the results, the incidents, the locations and the certificate that their tokens pin.
+apiVersion: v1
+kind: Namespace
+metadata: {name: fivenines}
+---
+apiVersion: v1
+kind: Service   # for canaries outside the cluster, add `type: LoadBalancer`
+metadata: {name: centre}
+spec:
+  selector: {app: centre}
+  ports: [{name: canaries, port: 8443, targetPort: canaries}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: centre}
+spec:
+  serviceName: centre
+  replicas: 1
+  selector: {matchLabels: {app: centre}}
+  template:
+    metadata:
+      labels: {app: centre}
+    spec:
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: centre
+          image: fivenines
+          args: [up, --listen, "0.0.0.0:8443"]
+          workingDir: /etc/fivenines
+          ports: [{name: canaries, containerPort: 8443}]
+          readinessProbe: {tcpSocket: {port: canaries}, periodSeconds: 2}
+          resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: config, mountPath: /etc/fivenines}
+            - {name: state, mountPath: /var/lib/fivenines}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: config, configMap: {name: centre}}
+        - {name: tmp, emptyDir: {}}
+  volumeClaimTemplates:
+    - metadata: {name: state}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}

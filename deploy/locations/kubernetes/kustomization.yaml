@@ -1,0 +1,10 @@
+# A centre, and a joined canary in each zone. docs/guide/locations.md has the commands.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: fivenines
+resources: [centre.yaml, canaries.yaml]
+images:
+  - {name: fivenines, newName: registry.example.org/fivenines, newTag: 0.1.0}   # change
+configMapGenerator:
+  # A fixed name, so that a change is reloaded: a reload rejects a mistake, whereas a restart would stop at it.
+  - {name: centre, files: [fivenines.yaml], options: {disableNameSuffixHash: true}}
