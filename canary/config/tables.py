@@ -81,7 +81,7 @@ def tables(config: CanaryConfig) -> tuple[Table, ...]:
 def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings:
     aws_match = re.search(_AWS_HOST, endpoint.host)
     endpoint_region = endpoint.signing_region or (
-        aws_match.group(1) if aws_match and "signing_region" not in config.model_fields_set else None
+        aws_match.group(1) if aws_match and _is_default(config, "signing_region") else None
     )
     region, secret = (
         endpoint_region or config.signing_region,
@@ -89,5 +89,10 @@ def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings
     )
     if endpoint.profile is not None or (aws_match and secret is None):
         return KeySettings("", None, region, use_sdk_lookup=True, profile=endpoint.profile)
-    is_explicit = bool(endpoint.access_key_id or secret) or "access_key_id" in config.model_fields_set
+    is_explicit = bool(endpoint.access_key_id or secret) or not _is_default(config, "access_key_id")
     return KeySettings(endpoint.access_key_id or config.access_key_id, secret, region, is_explicit=is_explicit)
+
+
+def _is_default(config: CanaryConfig, name: str) -> bool:
+    """Compare by value, because a resolved configuration spells out every setting."""
+    return bool(getattr(config, name) == CanaryConfig.model_fields[name].default)

@@ -12,7 +12,7 @@ from canary.config import CanaryConfig, EndpointConfig
 from canary.config.checks import Address
 from canary.config.share import Part, Written, withheld_message
 from canary.config.tables import endpoint_address
-from canary.joining.permissions import TOKEN_VARIABLES, NotAllowed
+from canary.joining.permissions import NotAllowed
 from canary.kinds.kind import Kind
 from canary.kinds.registry import AnyCheck
 from canary.kinds.short_checks import ShortCheck, expand_check, inheritable_settings
@@ -20,6 +20,7 @@ from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import REFERENCE, fill_variables
 from fivenines_core.io.yaml_tree import Node
 from fivenines_core.io.yaml_values import shape_of, values_of
+from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.masking import register_secrets, without_secrets
 from fivenines_core.model.plain_text import one_line, shorten
 

@@ -15,7 +15,6 @@ from canary.kinds.command import CommandCheck
 from canary.kinds.kind import Kind
 from canary.kinds.python import PythonCheck
 
-TOKEN_VARIABLES = ("FIVENINES_TOKEN", "FIVENINES_TOKEN_FILE")
 ANYTHING = "*"
 _PROCESS_FILES = Path("/proc")
 """The canary's environment and command line, and so its token, can be read there."""

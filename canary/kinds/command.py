@@ -20,6 +20,7 @@ from canary.kinds.kind import MAX_NAME_CHARS, Kind
 from canary.protocols.process_group import MAX_OUTPUT_BYTES, SHELL, run_in_group
 from canary.web.excerpt import MAX_BODY_CHARS
 from canary.web.sent_secrets import MIN_UNNAMED_CHARS, named_secrets
+from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.masking import SECRET_NAME, without_secrets
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.attributes import response_attributes
@@ -144,7 +145,8 @@ class CommandCheck(Kind):
 
     async def _execute(self, probe: Probe, output: bytearray) -> None:
         argv = (SHELL, "-c", self.run) if isinstance(self.run, str) else self.run
-        env = os.environ | {"FIVENINES_CHECK": self.name, "FIVENINES_LOCATION": probe.tools.zone} | self.env
+        inherited = {name: value for name, value in os.environ.items() if name not in TOKEN_VARIABLES}
+        env = inherited | {"FIVENINES_CHECK": self.name, "FIVENINES_LOCATION": probe.tools.zone} | self.env
         began = monotonic()
         try:
             status = await run_in_group(argv, env, self.cwd, output)

@@ -5,6 +5,8 @@ import hashlib
 import re
 from typing import NamedTuple, Self
 
+TOKEN_VARIABLES = ("FIVENINES_TOKEN", "FIVENINES_TOKEN_FILE")
+"""The variables that may give a canary its token. No check can read them."""
 _FORMAT = re.compile(r"fn1\.(?P<secret>[\w-]{32})\.(?P<pin>[\w-]{43})", re.ASCII)
 
 
