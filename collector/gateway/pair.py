@@ -3,7 +3,8 @@
 Each gateway posts its state to the other and gets that one's state back. Neither knows the other's certificate at
 first, so TLS cannot authenticate them. Instead both messages are encrypted and authenticated (AES-GCM) with a key
 derived from the collectors' write token, which itself is never sent. A response is bound to its request. A replayed
-request is harmless, because merging an old registry changes nothing, and only responses carry an address.
+request is harmless, because merging an old registry changes nothing, and only a response's address is used. A
+second derived value is sent as the bearer token, only so that a stranger's body is never read.
 """
 
 import asyncio
@@ -40,9 +41,10 @@ _KEYS_DIFFER = "the two gateways have different tokens in collector.token_file; 
 
 
 class _State(msgspec.Struct, frozen=True):
-    """A gateway's registry, its ``gateway.url`` and its certificate's pin."""
+    """A gateway's registry, the id of its process run, its ``gateway.url`` and its certificate's pin."""
 
     registry: Registry
+    run: str
     url: str | None
     pin: str
 
@@ -56,7 +58,7 @@ class Pair:
         self._peer_url, self._token_file, self._folder, self._identity = peer_url, token_file, folder, identity
         self._registry = CachedRegistry(folder)
         self._bodies = BodyReader(MESSAGE_BYTES_MAX, 8 * MESSAGE_BYTES_MAX)
-        self._log = QuietLog()
+        self._log, self._run = QuietLog(), os.urandom(8).hex()
         self.peer = folder.read_peer()
         self.in_step = False
         """True if the last exchange succeeded, so that this gateway knows every token that the other one does."""
@@ -75,8 +77,8 @@ class Pair:
             await self.registry_changed.wait(EXCHANGE_SECONDS)
 
     async def _exchange(self, session: aiohttp.ClientSession) -> None:
-        message = self._seal(_REQUEST)
-        async with session.post(self._peer_url + PAIR_PATH, data=message, ssl=False, allow_redirects=False) as response:
+        message, url, headers = self._seal(_REQUEST), self._peer_url + PAIR_PATH, {"Authorization": self._bearer()}
+        async with session.post(url, data=message, headers=headers, ssl=False, allow_redirects=False) as response:
             if response.status != 200:
                 causes = {401: _KEYS_DIFFER, 404: "set gateway.peer on that machine too"}
                 raise ValueError(causes.get(response.status, f"status {response.status}"))
@@ -86,7 +88,11 @@ class Pair:
                 if len(sealed) > MESSAGE_BYTES_MAX:
                     raise ValueError("its response is too long")
         state = self._open(bytes(sealed), message[:_NONCE_BYTES])
+        if state.run == self._run:
+            raise ValueError("that is this gateway itself; set gateway.peer to the other machine")
         await self._merge(state.registry)
+        if state.url is not None and state.url == self._identity()[0]:
+            raise ValueError("both have the same gateway.url; canaries must be able to dial each machine separately")
         if (peer := GatewayAddress(state.url or self._peer_url, state.pin)) != self.peer:
             await asyncio.to_thread(self._folder.write_peer, peer)
             self.peer = peer
@@ -96,11 +102,15 @@ class Pair:
 
     async def handle(self, request: web.Request) -> web.Response:
         """Merge the other gateway's registry, and respond with this one's state."""
+        presented = request.headers.get("Authorization", "").encode(errors="replace")
+        refusal = RequestRejected(401, "unauthorized", "only the other gateway of the pair may use this route")
+        if not hmac.compare_digest(presented, self._bearer().encode()):
+            raise refusal
         message = await self._bodies.read(request, TIMEOUT_SECONDS)
         try:
             state = self._open(message, _REQUEST)
         except ValueError as error:
-            raise RequestRejected(401, "unauthorized", "only the other gateway of the pair may use this") from error
+            raise refusal from error
         try:
             await self._merge(state.registry)
         except OSError as error:
@@ -112,11 +122,17 @@ class Pair:
         if self._registry().merged(other) != self._registry():
             await asyncio.to_thread(self._folder.update_registry, lambda registry: registry.merged(other))
 
+    def _derive(self, purpose: bytes) -> bytes:
+        return hmac.digest(read_token(self._token_file).encode(), b"fivenines gateway pair " + purpose, "sha256")
+
+    def _bearer(self) -> str:
+        return f"Bearer {self._derive(b'bearer').hex()}"
+
     def _cipher(self) -> AESGCM:
-        return AESGCM(hmac.digest(read_token(self._token_file).encode(), b"fivenines gateway pair", "sha256"))
+        return AESGCM(self._derive(b"key"))
 
     def _seal(self, context: bytes) -> bytes:
-        nonce, state = os.urandom(_NONCE_BYTES), _State(self._registry(), *self._identity())
+        nonce, state = os.urandom(_NONCE_BYTES), _State(self._registry(), self._run, *self._identity())
         return nonce + self._cipher().encrypt(nonce, msgspec.json.encode(state), context)
 
     def _open(self, message: bytes, context: bytes) -> _State:

@@ -113,8 +113,12 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
 
     def change(registry: Registry) -> Registry:
         nonlocal token
-        if (saved := _read_token(token_file)) and registry.location_of(saved.secret) == name:
+        saved = _read_token(token_file)
+        owner = registry.location_of(saved.secret) if saved else None
+        if saved and owner == name:
             token = token._replace(secret=saved.secret)
+        elif owner is not None:
+            fail(f"{token_file} holds the token of the location {owner}. Name another file.")
         elif name in registry.names and not replace:
             fail(
                 f"The location {name} exists. More hosts can join it with its token. "
@@ -173,6 +177,8 @@ def remove(
         print_json({"name": name, "removed": True})
     else:
         typer.echo(f"Removed {name} and revoked its token.")
+        if loaded.gateway.peer:
+            typer.echo(f"{loaded.gateway.peer} refuses it too, as soon as the two gateways can reach each other.")
 
 
 def _load_centre(path: Path | None, state_dir: Path | None) -> Config:
