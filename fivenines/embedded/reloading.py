@@ -253,7 +253,7 @@ async def _restart_sections(
     runner: ComponentRunner, old: Config, new: Config, sections: set[str], *, rollback: bool = False
 ) -> list[str]:
     """Stop the components of ``sections``, start them with the configuration ``new``, and return their names."""
-    resolved = runner.resolve(new)
+    resolved = await asyncio.to_thread(runner.resolve, new)  # slow with many checks, and results must keep arriving
     with contextlib.suppress(*([OSError] if rollback else [])):  # a full disk may be the reason for the rollback
         runner.save(new, resolved)
     starting = [component for component in runner.components(resolved) if component.section in sections]
