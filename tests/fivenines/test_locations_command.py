@@ -12,6 +12,7 @@ from collector.config.gateway import ListenAddress
 from fivenines.cli import app
 from fivenines.commands.location_list import fleet_lines
 from fivenines.commands.rollout import summarize, wait_for_rollout
+from fivenines.commands.up import _print_welcome
 from fivenines.config import load
 from fivenines.embedded import reloading
 from fivenines.embedded.reload_socket import ReloadRequest
@@ -168,3 +169,11 @@ def test_the_table_and_the_rollout_name_each_problem_as_plain_text():
     assert "1 of 4" in str(rollout)
     assert "db (set DB_PASSWORD)" in str(rollout)
     assert "\x1b" not in table + str(rollout)
+
+
+def test_up_says_if_joined_locations_have_no_port(capsys):
+    run("locations", "add", "far")
+    _print_welcome(load(None))
+    assert "far cannot report" in capsys.readouterr().out
+    _print_welcome(load(None), ListenAddress("::1", 9443))
+    assert "join at https://[::1]:9443" in capsys.readouterr().out

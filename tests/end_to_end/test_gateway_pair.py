@@ -1,0 +1,96 @@
+"""A canary joins a pair of centres with one command, and outages page whichever machine is down."""
+
+import json
+import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.end_to_end.test_reload import FIVENINES, told, until
+from tests.ports import free_port
+from tests.site import site
+
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+COMPONENTS = ("collector", "gateway", "cfa")
+
+
+class Machine:
+    def __init__(self, folder: Path, stack: ExitStack):
+        folder.mkdir()
+        self.folder, self.stack, self.processes = folder, stack, []
+        self.ports = {component: free_port() for component in COMPONENTS}
+
+    def url(self, component):
+        return f"{'https' if component == 'gateway' else 'http'}://127.0.0.1:{self.ports[component]}"
+
+    def configure(self, pair, token, **settings):
+        other = next(machine for machine in pair if machine is not self)
+        settings["collector"] = {"port": self.ports["collector"], "token_file": token}
+        settings["gateway"] = {"listen": f"127.0.0.1:{self.ports['gateway']}", "peer": other.url("gateway")}
+        settings["cfa"] = {
+            "port": self.ports["cfa"],
+            "collector": pair[0].url("collector"),
+            "more_ledgers": [pair[1].url("collector")],
+            "collector_token_file": token,
+            "pair": {"name": self.folder.name, "peer": other.url("cfa"), "token_file": token},
+        }
+        (self.folder / "fivenines.yaml").write_text(yaml.safe_dump(settings))
+
+    def spawn(self, *words):
+        with (self.folder / f"{words[0]}.log").open("a") as log:
+            process = self.stack.enter_context(
+                subprocess.Popen([FIVENINES, *words], cwd=self.folder, stdout=log, stderr=log)
+            )
+        self.stack.callback(process.kill)
+        self.processes.append(process)
+        return process
+
+    def start(self):
+        for component in COMPONENTS:
+            self.spawn(component, "run")
+
+    def crash(self):
+        for process in self.processes:
+            process.kill()
+            process.wait()
+
+    def run(self, *words):
+        command = [FIVENINES, *words, "--json"]
+        return json.loads(subprocess.run(command, cwd=self.folder, stdout=subprocess.PIPE, check=False).stdout)
+
+    def states(self):
+        return {row["name"]: row["state"] for row in self.run("locations")["locations"]}
+
+
+def test_a_joined_canary_outlives_either_machine(tmp_path):
+    (token := tmp_path / "token").write_text("the-write-token")
+    with site() as shop, site() as hook, ExitStack() as stack:
+        first, second, far = (Machine(tmp_path / name, stack) for name in ("first", "second", "far"))
+        services = {"shop": {"url": shop.url(), "from": "far", "page_after": "2s"}}
+        for machine in (first, second):
+            machine.configure((first, second), str(token), services=services, notify=[{"webhook": hook.url()}])
+            machine.start()
+        until(lambda: all((machine.folder / ".fivenines/gateway/peer.json").exists() for machine in (first, second)))
+        added = first.run("locations", "add", "far")
+        canary = far.spawn("join", added["url"], "--token", added["token"])
+        until(lambda: second.states().get("far") == "ok")
+
+        first.crash()
+        second.run("locations", "add", "later")
+        shop.status = 500
+        until(lambda: any("shop" in incident["title"] for incident in told(hook, "trigger")))
+
+        first.start()
+        until(lambda: first.states().get("later") == "waiting")
+        second.crash()
+        shop.status = 200
+        until(lambda: any("shop" in incident["title"] for incident in told(hook, "resolve")))
+
+        second.start()
+        until(lambda: second.states().get("far") == "ok")
+        second.run("locations", "remove", "far")
+        until(lambda: canary.poll() is not None)
+        assert "revoked" in (far.folder / "join.log").read_text()
+        until(lambda: "far" not in first.states())
