@@ -41,19 +41,28 @@ class OpenLoop(Generic[P]):
         self._missed = missed
         self._ready: deque[tuple[float, P]] = deque()
         self._timer: asyncio.TimerHandle | None = None
+        self._stopped: asyncio.Future[None] | None = None
 
     async def run(self) -> None:
-        """Run until cancelled, or return at once without schedules. Errors from the callbacks are raised here."""
-        if not self._schedules:
-            return
+        """Run until cancelled, or until there are no schedules. Errors from the callbacks are raised here."""
         loop = asyncio.get_running_loop()
-        stopped: asyncio.Future[None] = loop.create_future()
-        self._run_due(loop, stopped)
+        self._stopped = loop.create_future()
+        self._run_due(loop, self._stopped)
         try:
-            await stopped
+            await self._stopped
         finally:
             if self._timer is not None:
                 self._timer.cancel()
+
+    def hand_over(self) -> float:
+        """Give up the schedules, and return the time up to which this loop still starts their ticks."""
+        now = monotonic()
+        self._prepare_upcoming(now)
+        self._schedules = ()
+        if self._timer is not None and self._stopped is not None:
+            self._timer.cancel()
+            self._run_due(self._stopped.get_loop(), self._stopped)
+        return now + AHEAD_SECONDS
 
     def _run_due(self, loop: asyncio.AbstractEventLoop, stopped: "asyncio.Future[None]") -> None:
         """Start the due probes and set the timer for the next. A callback costs half as much as a sleeping task."""
@@ -66,6 +75,9 @@ class OpenLoop(Generic[P]):
             while ready and ready[0][0] <= now:
                 self._start(ready.popleft()[1])
                 now = monotonic()
+            if not ready and not self._schedules:
+                stopped.set_result(None)
+                return
             next_at = ready[0][0] if ready else min(schedule.next_at for schedule in self._schedules)
         except Exception as error:  # noqa: BLE001 -- re-raised in run()
             stopped.set_exception(error)

@@ -9,16 +9,20 @@ from collections.abc import Callable
 
 
 class Clock:
-    """Converts monotonic time to UTC epoch seconds. It rereads the system clock each second to follow steps."""
+    """Converts monotonic time to UTC epoch seconds. It rereads the system clock each second to follow steps.
 
-    def __init__(self, skew: Callable[[], float] = float) -> None:
+    ``utc_now`` replaces the system clock.
+    """
+
+    def __init__(self, skew: Callable[[], float] = float, utc_now: Callable[[], float] | None = None) -> None:
         self._skew = skew
+        self._utc_now = utc_now or time.time
         self._read_at = time.monotonic()
-        self._offset = time.time() - self._read_at
+        self._offset = self._utc_now() - self._read_at
 
     def wall(self, monotonic: float | None = None) -> float:
         """Return the UTC epoch seconds at a monotonic time, by default now."""
         now = time.monotonic()
         if now - self._read_at > 1.0:
-            self._offset, self._read_at = time.time() - now, now
+            self._offset, self._read_at = self._utc_now() - now, now
         return (now if monotonic is None else monotonic) + self._offset + self._skew()

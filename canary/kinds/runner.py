@@ -15,7 +15,10 @@ from canary.schedule.plan import Host
 
 
 class CheckRunner:
-    """Runs the checks of one canary host. Raises ``ValueError`` if this machine lacks something that one needs."""
+    """Runs the checks of one canary host. Raises ``ValueError`` if this machine lacks something that one needs.
+
+    The runner owns ``resolver``.
+    """
 
     def __init__(self, checks: Iterable[Check], host: Host, network: Network, resolver: Resolver) -> None:
         self._tools = HostTools(host.name, host.zone, network, resolver)
@@ -41,6 +44,11 @@ class CheckRunner:
         """Let the checks with pooled connections renew what they keep."""
         await asyncio.gather(*(check.refresh(self._tools, seconds) for check in self._refreshed))
 
+    def forget(self, name: str) -> None:
+        """Stop refreshing a check that was removed or replaced."""
+        self._refreshed = [check for check in self._refreshed if check.name != name]
+
     def close(self) -> None:
         """Close pooled connections and sockets."""
         self._tools.close()
+        self._tools.resolver.close()

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from canary.config import CanaryConfig
 from canary.reporting.counts import as_unobserved
-from canary.schedule.plan import Cell, Host, groups, phases
+from canary.schedule.plan import Cell, Host, groups, phases_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
@@ -42,6 +42,5 @@ def missed_probes(
 def _cells(config: CanaryConfig, host: Host, host_count: int) -> Iterator[tuple[Cell, float, float]]:
     """Yield each cell with its offset, as a fraction of the cadence, and its cadence (the seconds between probes)."""
     for group in groups(config):
-        group_phases = phases(len(group.cells), host_count, host.rank)
-        for cell, phase in zip(group.cells, group_phases, strict=True):
+        for cell, phase in zip(group.cells, phases_of(group, host, host_count), strict=True):
             yield cell, phase, group.cadence_seconds

@@ -12,9 +12,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 from urllib.parse import urlsplit
 
-from canary.client.connection import HttpConnection, open_http, open_tcp
 from canary.client.response import MalformedHttp, Response
 from canary.config.transport import JetStreamConfig
+from canary.reporting.dialing import Dial, dial_directly
 from canary.reporting.http import bearer
 from fivenines_core.io.nats_access import connect
 from fivenines_core.wire.confirmation import SUBJECT, ConfirmationRequest, decode_confirmation_requests
@@ -41,14 +41,18 @@ class ConfirmationSource(Protocol):
 
 
 class HttpConfirmationSource:
-    """Long-polls one collector on a dedicated connection."""
+    """Long-polls one collector on a dedicated connection. ``dial`` replaces the direct connection with ``tls``."""
 
-    def __init__(self, url: str, token: Callable[[], str | None], tls: Callable[[], ssl.SSLContext] | None) -> None:
+    def __init__(
+        self,
+        url: str,
+        token: Callable[[], str | None],
+        tls: Callable[[], ssl.SSLContext] | None,
+        dial: Dial | None = None,
+    ) -> None:
         parts = urlsplit(url)
         self._url = url
-        self._host = parts.hostname or "127.0.0.1"
-        self._port = parts.port or (443 if parts.scheme == "https" else 80)
-        self._tls = tls if parts.scheme == "https" else None
+        self._dial = dial or dial_directly(url, tls, RESPONSE_TIMEOUT_SECONDS)
         self._path = f"{parts.path.rstrip('/')}/v1/asks"
         self._token = token
         self._version_and_host = f" HTTP/1.1\r\nHost: {parts.netloc}\r\n"
@@ -63,7 +67,7 @@ class HttpConfirmationSource:
             await asyncio.sleep(RETRY_SECONDS)
 
     async def _listen(self, on_request: RequestHandler) -> None:
-        connection = await self._connect()
+        connection = await self._dial()
         try:
             after: int | None = None
             while True:
@@ -84,13 +88,6 @@ class HttpConfirmationSource:
         for request in decoded.asks:
             on_request(request)
         return decoded.after
-
-    async def _connect(self) -> HttpConnection:
-        async with asyncio.timeout(RESPONSE_TIMEOUT_SECONDS):
-            loop = asyncio.get_running_loop()
-            addresses = await loop.getaddrinfo(self._host, self._port, type=1)
-            sock = await open_tcp(loop, str(addresses[0][4][0]), self._port)
-            return await open_http(loop, sock, None if self._tls is None else self._tls(), self._host)
 
 
 class JetStreamConfirmationSource:

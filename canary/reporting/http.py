@@ -3,55 +3,58 @@
 import asyncio
 import json
 import logging
-import math
 import ssl
 from collections.abc import Callable
-from dataclasses import replace
 from time import monotonic
 from urllib.parse import urlsplit
 
-import msgspec
-
-from canary.client.connection import HttpConnection, open_http, open_tcp
+from canary.client.connection import HttpConnection
 from canary.client.response import MalformedHttp, Response
 from canary.reporting.backlog import BoundBatch
+from canary.reporting.dialing import Dial, dial_directly
+from canary.reporting.older_collectors import NEWER_FIELDS, refused_field, without_fields
 from canary.reporting.transport import SendResult
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.codec import Batch, encode_batch
+from fivenines_core.wire.codec import encode_batch
 
 logger = logging.getLogger("canary")
 
 CONNECT_TIMEOUT_SECONDS = 1.0
 POST_TIMEOUT_SECONDS = 3.0
+MIN_BYTES_PER_SECOND = 32_768
+"""A large batch gets more time, or a backlog could never be sent over a slow link."""
 REJECTION_STATUSES = frozenset({400, 413, 422})
-NOT_STORED_ERRORS = frozenset({"busy", "unauthorized"})
+NOT_STORED_ERRORS = frozenset({"busy", "unauthorized", "revoked", "wrong_location"})
 """Error codes that guarantee the batch was not stored. After ``storage_unavailable`` it may still have been."""
 OLD_COLLECTOR_SECONDS = 300.0
-"""How long failures are sent without their attributes after a collector of an older version has refused those."""
+"""How long batches are sent without a field after a collector of an older version has refused it."""
 
 
 class HttpTransport:
     """The HTTP transport to one collector. ``name`` is its URL.
 
     ``tls`` is used for https URLs. ``token`` and ``tls`` are called on each use, because their files may change.
+    ``dial`` replaces the direct connection with ``tls``.
     """
 
     def __init__(
-        self, url: str, token: Callable[[], str | None], tls: Callable[[], ssl.SSLContext] | None = None
+        self,
+        url: str,
+        token: Callable[[], str | None],
+        tls: Callable[[], ssl.SSLContext] | None = None,
+        dial: Dial | None = None,
     ) -> None:
         parts = urlsplit(url)
         self.name = without_secrets(url)
-        self._host = parts.hostname or "127.0.0.1"
-        self._port = parts.port or (443 if parts.scheme == "https" else 80)
-        self._tls = tls if parts.scheme == "https" else None
+        self._dial = dial or dial_directly(url, tls, CONNECT_TIMEOUT_SECONDS)
         self._token = token
         path = parts.path.rstrip("/")
         self._post_head = (
             f"POST {path}/v1/batches HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
         )
-        self._ready_request = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode()
+        self._ready_head = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n"
         self._connection: HttpConnection | None = None
-        self._attributes_refused_at = -math.inf
+        self._refused_at: dict[str, float] = {}
 
     async def offer(self, bound: BoundBatch) -> SendResult:
         """POST the batch. If no connection can be opened, it is certainly not stored."""
@@ -60,30 +63,29 @@ class HttpTransport:
         except OSError as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.NOT_TAKEN
-        body = bound.body if self._accepts_attributes else encode_batch(_without_attributes(bound.batch))
+        omitted = [name for name, at in self._refused_at.items() if monotonic() - at < OLD_COLLECTOR_SECONDS]
+        body = encode_batch(without_fields(bound.batch, omitted)) if omitted else bound.body
         request = f"{self._post_head}{bearer(self._token())}Content-Length: {len(body)}\r\n\r\n".encode() + body
         try:
-            async with asyncio.timeout(POST_TIMEOUT_SECONDS):
+            async with asyncio.timeout(POST_TIMEOUT_SECONDS + len(body) / MIN_BYTES_PER_SECOND):
                 response = await self._send(connection, request)
         except (OSError, MalformedHttp) as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.IN_DOUBT
-        if self._accepts_attributes and response.status == 400 and b"unknown field `attributes`" in response.body:
-            logger.warning("collector %s is too old to store response excerpts; upgrade it", self.name)
-            self._attributes_refused_at = monotonic()
+        refused = refused_field(response.body) if response.status == 400 else None
+        if refused is not None and refused not in omitted:
+            logger.warning("collector %s is too old to store %s; upgrade it", self.name, NEWER_FIELDS[refused])
+            self._refused_at[refused] = monotonic()
             return await self.offer(bound)
         return self._interpret(response)
-
-    @property
-    def _accepts_attributes(self) -> bool:
-        return monotonic() - self._attributes_refused_at >= OLD_COLLECTOR_SECONDS
 
     async def probe(self) -> bool:
         """Return True if the collector's ``/ready`` responds with 200."""
         try:
             connection = await self._ensure_connection()
             async with asyncio.timeout(POST_TIMEOUT_SECONDS):
-                return (await self._send(connection, self._ready_request)).status == 200
+                request = f"{self._ready_head}{bearer(self._token())}\r\n".encode()
+                return (await self._send(connection, request)).status == 200
         except (OSError, MalformedHttp):
             return False
 
@@ -105,11 +107,7 @@ class HttpTransport:
         if self._connection is not None and self._connection.usable:
             return self._connection
         self._abort()
-        async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-            loop = asyncio.get_running_loop()
-            addresses = await loop.getaddrinfo(self._host, self._port, type=1)
-            sock = await open_tcp(loop, str(addresses[0][4][0]), self._port)
-            self._connection = await open_http(loop, sock, None if self._tls is None else self._tls(), self._host)
+        self._connection = await self._dial()
         return self._connection
 
     async def _send(self, connection: HttpConnection, request: bytes) -> Response:
@@ -123,14 +121,6 @@ class HttpTransport:
         if self._connection is not None:
             self._connection.abort()
             self._connection = None
-
-
-def _without_attributes(batch: Batch) -> Batch:
-    readings = tuple(
-        replace(reading, failures=tuple(replace(failure, attributes=None) for failure in reading.failures))
-        for reading in batch.readings
-    )
-    return msgspec.structs.replace(batch, readings=readings)
 
 
 def bearer(token: str | None) -> str:

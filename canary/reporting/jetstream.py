@@ -7,12 +7,17 @@ collector drops it after that. Requires the ``nats`` extra.
 import asyncio
 import logging
 import zlib
+from collections import Counter
 from typing import TYPE_CHECKING
+
+import msgspec
 
 from canary.config.transport import JetStreamConfig
 from canary.reporting.backlog import BoundBatch
+from canary.reporting.older_collectors import without_fields
 from canary.reporting.transport import SendResult
 from fivenines_core.io.nats_access import connect
+from fivenines_core.wire.codec import Batch, encode_batch
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
@@ -37,13 +42,28 @@ class JetStreamTransport:
         self._config = config
         self._client: Client | None = None
         self._stream: JetStreamContext | None = None
+        self._reports_sent = Counter[str]()
 
     async def offer(self, bound: BoundBatch) -> SendResult:
-        """Publish the batch and wait for the server's acknowledgement."""
+        """Publish the batch and wait for the server's acknowledgement.
+
+        An older collector would discard a batch with the canary's report, and no response says so. The report
+        therefore follows in a batch of its own, numbered apart from the results.
+        """
+        batch = bound.batch
+        if batch.health is None or batch.health.report is None:
+            return await self._publish(batch, bound.body)
+        result = await self._publish(batch, encode_batch(without_fields(batch, {"report"})))
+        if result is SendResult.TAKEN:
+            boot, sequence = f"{batch.boot}.report", self._reports_sent[batch.boot] + 1
+            report = msgspec.structs.replace(batch, boot=boot, sequence=sequence, readings=(), unobserved=())
+            self._reports_sent[batch.boot] += await self._publish(report, encode_batch(report)) is SendResult.TAKEN
+        return result
+
+    async def _publish(self, batch: Batch, body: bytes) -> SendResult:
         from nats.errors import Error, MaxPayloadError, NoRespondersError  # noqa: PLC0415 - an extra
         from nats.js.errors import APIError, NoStreamResponseError  # noqa: PLC0415
 
-        batch = bound.batch
         try:
             stream = await self._ensure_connection()
         except (Error, OSError) as error:
@@ -52,9 +72,9 @@ class JetStreamTransport:
         identity = {"Nats-Msg-Id": f"{batch.host}/{batch.boot}/{batch.sequence}"}
         subject = subject_of(batch.host, self._config.shards)
         try:
-            await stream.publish(subject, bound.body, timeout=ACK_TIMEOUT_SECONDS, headers=identity)
+            await stream.publish(subject, body, timeout=ACK_TIMEOUT_SECONDS, headers=identity)
         except MaxPayloadError:
-            logger.exception("%s: the server's max_payload is below %d bytes", self.name, len(bound.body))
+            logger.exception("%s: the server's max_payload is below %d bytes", self.name, len(body))
             return SendResult.REFUSED
         except (NoStreamResponseError, NoRespondersError, APIError) as error:
             logger.warning("%s took nothing: %r (is there a collector that has made the stream?)", self.name, error)

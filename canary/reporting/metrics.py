@@ -4,7 +4,7 @@ Probe metrics are kept per *cell*: a combination of endpoint, operation and conn
 """
 
 from collections import Counter as Sum
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
@@ -126,10 +126,17 @@ class Metrics:
         """Return the counters of a cell at a level: scheduled attempts, complete SDK calls or confirmations."""
         probes = self._probes
         by_cell = {Level.ATTEMPT: probes.attempts, Level.CALL: probes.calls, Level.CONFIRM: probes.confirmations}[level]
+        cell = Cell(0, cell.endpoint, cell.operation, cell.connection)  # its index changes with the other checks
         stats = by_cell.get(cell)
         if stats is None:
             stats = by_cell[cell] = ProbeStats(_LATENCY_BOUNDS_SECONDS)
         return stats
+
+    def retain(self, names: Container[str]) -> None:
+        """Drop the counters of all checks and endpoints but these."""
+        for by_cell in (self._probes.attempts, self._probes.calls, self._probes.confirmations):
+            for cell in [cell for cell in by_cell if cell.endpoint not in names]:
+                del by_cell[cell]
 
     def export_confirmation_counts(self, counts: Sequence[Mapping[str, int]]) -> None:
         """Export each host's counts of confirmation requests by result."""

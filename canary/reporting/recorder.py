@@ -22,6 +22,7 @@ from canary.reporting.counts import ResultCounts, SeriesCounter, bucket_of
 from canary.reporting.metrics import Metrics
 from canary.reporting.probe_stats import ProbeStats
 from canary.schedule.plan import Cell, Host
+from canary.schedule.schedule import Missed
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.latency_limit import latency_bounds
@@ -89,13 +90,8 @@ class Recorder:
         flush_now: Callable[[], None],
         inventory: Inventory | None = None,
     ) -> None:
-        services = inventory.services.values() if inventory else ()
-        self._latency_bounds = {
-            service.name: latency_bounds(service.slow_ms) for service in services if service.slow_ms
-        }
         self._host = host
         self._clock = clock
-        self._paths = paths
         self._counts = counts
         self._lag_ticker = ticker
         self._metrics = metrics
@@ -103,6 +99,15 @@ class Recorder:
         self._flush_now = flush_now
         self._counters: dict[tuple[Cell, str, Level, RequestPath], tuple[SeriesCounter, ProbeStats]] = {}
         self._warned_at: dict[tuple[Cell, Level, Verdict], float] = {}
+        self.apply(paths, inventory or Inventory())
+
+    def apply(self, paths: PathMap, inventory: Inventory) -> None:
+        """Record further results with these settings."""
+        self._paths = paths
+        self._latency_bounds = {
+            service.name: latency_bounds(service.slow_ms) for service in inventory.services.values() if service.slow_ms
+        }
+        self._counters.clear()
 
     def record(self, result: ProbeResult) -> bool:
         """Count the result. Return False if it is discarded because this host stalled or is at fault."""
@@ -171,6 +176,10 @@ class Recorder:
         """Count ``count`` planned probes as unobserved, the first of them due at monotonic time ``intended``."""
         self._counts.unobserved(cell, self._clock.wall(intended), reason, count)
         self._metrics.unobserved(reason, count)
+
+    def missed(self, missed: Missed) -> None:
+        """Count planned probes that could not start in time as unobserved."""
+        self.unobserved(missed.cell, missed.intended, "late", missed.count)
 
     def started(self, intended: float, now: float | None = None) -> float:
         """Record the lateness of a probe started at monotonic ``now`` (default: this moment), and return ``now``."""

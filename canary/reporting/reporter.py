@@ -38,7 +38,8 @@ class Reporter:
     ) -> None:
         self._counts = counts
         self._spool = spool
-        self._transports = transports
+        self._transports = list(transports)
+        self._transport_added = asyncio.Event()
         self._clock = clock
         self._health = health
         self._flush_requested = asyncio.Event()
@@ -50,13 +51,25 @@ class Reporter:
         """Request a flush without waiting for the end of the second."""
         self._flush_requested.set()
 
+    def add_transport(self, transport: Transport) -> None:
+        """Send to a further collector when all others are down or slow."""
+        self._spool.add_stream(transport.name)
+        self._transports.append(transport)
+        self._wakeups.append(asyncio.Event())
+        self._transport_added.set()
+
     async def run(self) -> None:
         """Flush and send until cancelled. Unsent results are then left in the spool."""
         try:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._flush())
-                for stream, transport in enumerate(self._transports):
-                    group.create_task(self._send(stream, transport))
+                started = 0
+                while True:
+                    for stream in range(started, len(self._transports)):
+                        group.create_task(self._send(stream, self._transports[stream]))
+                    started = len(self._transports)
+                    self._transport_added.clear()
+                    await self._transport_added.wait()
         finally:
             self._spool.add(self._counts.flush(), None, self._clock.wall(), last=True)
             self._spool.close()

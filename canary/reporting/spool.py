@@ -11,7 +11,7 @@ good nor bad. See ``docs/internals/decisions/0016-lanes-and-the-spool.md`` for t
 
 from collections import deque
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import msgspec
 
@@ -95,8 +95,16 @@ class Spool:
         self._storage: SpoolStorage = MemoryStore() if store is None else store
         self._doubt_seconds = doubt_seconds
         self._health: Health | None = None
-        self.streams = [Stream(name, boot if i == 0 else f"{boot}.{i}") for i, name in enumerate(streams)]
+        self._boot = boot
+        self.streams: list[Stream] = []
+        for name in streams:
+            self.add_stream(name)
         self._inherit(earlier)
+
+    def add_stream(self, name: str) -> None:
+        """Add a stream for a further collector, as the least preferred one."""
+        index = len(self.streams)
+        self.streams.append(Stream(name, f"{self._boot}.{index}" if index else self._boot))
 
     def _inherit(self, earlier: Sequence[BoundBatch]) -> None:
         """Assign batches from earlier runs to their streams. Report those whose collector is gone as unobserved."""
@@ -126,6 +134,8 @@ class Spool:
 
     def add(self, content: BatchContent, health: Health | None, now: float = 0.0, *, last: bool = False) -> None:
         """Append content, keeping only the newest health report. ``last`` means that this run will not send it."""
+        if health and health.report is None and self._health:
+            health = replace(health, report=self._health.report)
         self._health = health or self._health
         if content.readings or content.unobserved:
             for piece in split_content(content):

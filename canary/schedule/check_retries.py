@@ -107,6 +107,13 @@ class CheckRetries:
         self._queued_at: dict[str, float] = {}
         """The time of each check's valid entry in the queue. Entries with another time are skipped."""
 
+    def continue_from(self, previous: "CheckRetries", names: Iterable[str]) -> None:
+        """Keep the outages and rate limits of these checks from before a reload, unless their retry settings differ."""
+        for name in names:
+            if previous._policies[name].settings == self._policies[name].settings:
+                self._policies[name] = previous._policies[name]
+                self._enqueue(name)
+
     def record_result(
         self,
         name: str,

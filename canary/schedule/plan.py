@@ -15,6 +15,7 @@ Successive ticks also rotate through the table's partition keys; one pass over a
 from the configuration, so hosts never need to coordinate.
 """
 
+import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
@@ -27,11 +28,15 @@ from fivenines_core.wire.observation import Connection, OperationClass
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """One canary host. ``rank`` is its index among all hosts of the region, with zones alternating."""
+    """One canary host. ``rank`` is its index among all hosts of the region, with zones alternating.
+
+    A host that has joined a centre knows no other hosts, and its checks change while it runs.
+    """
 
     name: str
     zone: str
     rank: int
+    is_joined: bool = False
 
 
 class Cell(msgspec.Struct, frozen=True, gc=False):
@@ -127,6 +132,17 @@ def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
     """Return the slots as fractions of the cadence, in [0, 1)."""
     total = cell_count * host_count
     return tuple(slot / total for slot in slots(cell_count, host_count, rank))
+
+
+def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, ...]:
+    """Return the phases of a group's cells on a host.
+
+    A joined host derives each from the names alone, so that no cell's ticks move when others are added or removed.
+    """
+    if not host.is_joined:
+        return phases(len(group.cells), host_count, host.rank)
+    names = (f"{host.name} {cell.endpoint} {cell.operation} {cell.connection}" for cell in group.cells)
+    return tuple(int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32 for name in names)
 
 
 def key_index(tick: int, cell: int, rank: int, key_count: int) -> int:

@@ -165,6 +165,11 @@ class RetryPolicy:
         """True if the host name resolves to several addresses, which then share the planned probes."""
 
     @property
+    def settings(self) -> RetrySettings:
+        """The settings that the policy was made with."""
+        return self._settings
+
+    @property
     def is_idle(self) -> bool:
         """True if no address is failing or recovering, and no extra request is waiting."""
         return not self._outages and not self._requests

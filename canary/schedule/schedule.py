@@ -9,11 +9,12 @@ probe deadline if that is shorter, is reported as missed. Times are monotonic se
 
 import heapq
 import math
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 
 import msgspec
 
-from canary.schedule.plan import Cell
+from canary.config import CanaryConfig
+from canary.schedule.plan import Cell, Host, groups, phases_of
 
 MISSED_CHUNK_SECONDS = 60.0
 
@@ -100,3 +101,22 @@ class Schedule:
             return 0
         chunk = max(1, int(MISSED_CHUNK_SECONDS / self._cadence))
         return min(chunk, 1 + math.floor((lateness - self._max_lateness) / self._cadence))
+
+
+def schedules_of(
+    config: CanaryConfig, host: Host, host_count: int, names: Container[str], *, origin: float, start: float
+) -> list[Schedule]:
+    """Return a host's schedules of the cells that belong to these endpoints or checks."""
+    schedules = []
+    for group in groups(config):
+        phased = zip(group.cells, phases_of(group, host, host_count), strict=True)
+        if selected := [(cell, phase) for cell, phase in phased if cell.endpoint in names]:
+            schedule = Schedule(
+                *zip(*selected, strict=True),
+                cadence_seconds=group.cadence_seconds,
+                max_lateness_seconds=config.deadline_seconds,
+                origin=origin,
+                start=start,
+            )
+            schedules.append(schedule)
+    return schedules

@@ -109,7 +109,7 @@ class SelfCheckRunner:
         network: Network,
         clock: Clock,
         ticker: LagTicker,
-        loopback_port: int,
+        loopback_port: int | None,
         echoes: Mapping[str, tuple[str, int]],
         on_change: Callable[[], None],
         peers: Collection[str] = (),
@@ -118,7 +118,8 @@ class SelfCheckRunner:
 
         ``echoes`` maps each zone to the address of its canary's ``/echo`` endpoint. ``peers`` are the zones whose
         canary runs on another machine. Such a machine may be powered off, so its silence does not count against this
-        host. ``on_change`` is called when the host becomes trusted or untrusted, or the reasons change.
+        host. ``on_change`` is called when the host becomes trusted or untrusted, or the reasons change. Without
+        ``loopback_port``, the loopback interface is not tested.
         """
         self._host = host
         self._zone = zone
@@ -204,6 +205,8 @@ class SelfCheckRunner:
         )
 
     async def _loopback(self) -> EchoResult:
+        if self._loopback_port is None:
+            return EchoResult.ANSWERED
         try:
             async with asyncio.timeout(ECHO_TIMEOUT_SECONDS):
                 self._network.refuse_if_sick()

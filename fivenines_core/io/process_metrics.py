@@ -15,5 +15,6 @@ def _build_version() -> str:
         return "unknown"
 
 
+VERSION = _build_version()
 PROCESS = CollectorRegistry()
-Gauge("fivenines_build_info", "Always 1", ("version",), registry=PROCESS).labels(_build_version()).set(1)
+Gauge("fivenines_build_info", "Always 1", ("version",), registry=PROCESS).labels(VERSION).set(1)

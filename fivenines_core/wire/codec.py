@@ -129,8 +129,9 @@ def encode(value: object) -> bytes:
 
 
 def encode_batch(batch: Batch) -> bytes:
-    """Encode a batch without its null ``attributes``, because an older collector refuses that field even if null."""
-    return encode(batch).replace(b',"attributes":null', b"")  # within a JSON string, the quotes would be escaped
+    """Encode a batch without null ``attributes`` and ``report``, which an older collector refuses even if null."""
+    # Within a JSON string, the quotes would be escaped.
+    return encode(batch).replace(b',"attributes":null', b"").replace(b',"report":null', b"")
 
 
 def _decode(data: bytes, kind: type[T]) -> T:

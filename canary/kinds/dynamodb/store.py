@@ -31,14 +31,14 @@ class ProbedTable:
     freshness: Freshness
 
 
-def build_probed_table(table: Table, config: CanaryConfig, clients: Sequence[HttpClient]) -> ProbedTable:
+def build_probed_table(table: Table, config: CanaryConfig, clients: Sequence[HttpClient], clock: Clock) -> ProbedTable:
     """Build a table's shared state. Raises ValueError or OSError if the access key is unavailable.
 
     Any of ``clients`` may be used to discover partition keys.
     """
     signer, credentials = signer_of(table)
     freshness = Freshness(config.freshness_seconds + config.cadence_seconds)
-    return ProbedTable(table, signer, credentials, KeyDiscovery(table, config, clients, signer, Clock()), freshness)
+    return ProbedTable(table, signer, credentials, KeyDiscovery(table, config, clients, signer, clock), freshness)
 
 
 def signer_of(table: Table) -> tuple[Signer, FileCredentials | SdkCredentials | None]:

@@ -1,0 +1,215 @@
+"""Run one canary host's checks (HTTP, TCP and so on), and change them while they run (shell).
+
+A *tick* is one planned probe. A tick that gives no usable result is recorded as *unobserved*: neither good nor bad.
+*Retries* are the extra requests of a check, after a failure here or at another location. They are sent as
+*confirmations*, which are evidence for alarms but do not count towards availability.
+"""
+
+import asyncio
+import contextlib
+import itertools
+import logging
+import math
+from collections.abc import Iterable
+from time import monotonic
+from typing import NamedTuple
+
+from canary.client.clock import Clock
+from canary.client.network import Network
+from canary.client.resolver import Resolver
+from canary.config import CanaryConfig
+from canary.config.checks import Check
+from canary.kinds.runner import CheckRunner
+from canary.open_loop import OpenLoop
+from canary.reporting.recorder import ProbeResult, Recorder
+from canary.schedule.check_retries import CheckRetries
+from canary.schedule.known_checks import KnownChecks
+from canary.schedule.plan import Host
+from canary.schedule.schedule import Tick, schedules_of
+from canary.web.retry_after import pause_seconds
+from fivenines_core.wire.observation import Level
+
+logger = logging.getLogger("canary")
+
+REFRESH_SECONDS = 10.0
+TIMER_MARGIN_SECONDS = 0.001
+"""uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
+
+
+class _RunningCheck(NamedTuple):
+    """A check, and the runner that holds its connections and sessions for as long as it is unchanged."""
+
+    check: Check
+    runner: CheckRunner
+
+
+class CheckWorker:
+    """Runs the checks of one host. Raises ``ValueError`` if this machine lacks something that one of them needs."""
+
+    def __init__(
+        self, config: CanaryConfig, host: Host, host_count: int, *, network: Network, clock: Clock, recorder: Recorder
+    ) -> None:
+        self._config = config
+        self._host, self._host_count = host, host_count
+        self._network, self._clock, self._recorder = network, clock, recorder
+        self._origin = (now := monotonic()) - clock.wall(now)
+        """Fixed for the whole run, so that a check's ticks stay the same when other checks change."""
+        self._unused_from: dict[CheckRunner, float] = {}
+        """Each open runner, with the time at which the last probe of a replaced check ends at the latest."""
+        self._checks = self._prepare(config.checks)
+        self._retries = CheckRetries(config)
+        self._retry_wakeup = asyncio.Event()
+        self._retry_wakeup_at = math.inf
+        self._extra_number = itertools.count()
+        self._group = asyncio.TaskGroup()
+        self._open_loop: OpenLoop[tuple[Tick, _RunningCheck]] | None = None
+
+    async def run(self) -> None:
+        """Probe until cancelled, beginning with the first probes of new checks."""
+        try:
+            async with self._group:
+                self._start_schedules(monotonic())
+                self._retries.request_first_probes(self._known_checks().record_start(self._clock.wall()), monotonic())
+                self._group.create_task(self._run_retries())
+                self._group.create_task(self._refresh())
+        finally:
+            self._known_checks().record_stop(self._retries.idle_checks(), self._clock.wall())
+
+    def apply(self, config: CanaryConfig) -> None:
+        """Run the checks of ``config`` from now on, and probe the new and changed ones at once.
+
+        An unchanged check keeps its ticks, connections and retries. Probes in flight finish and are recorded.
+        """
+        old, self._config = self._config, config
+        same_resolver = (old.resolver, old.domain_resolvers) == (config.resolver, config.domain_resolvers)
+        kept = {
+            check.name: running
+            for check in config.checks
+            if same_resolver and (running := self._checks.get(check.name))
+            if running.check.model_dump() == check.model_dump()
+        }
+        for name, (check, runner) in self._checks.items():
+            if name not in kept:
+                runner.forget(name)
+                ends_at = monotonic() + (check.deadline_seconds or old.deadline_seconds) + 1.0
+                self._unused_from[runner] = max(self._unused_from[runner], ends_at)
+        added = self._prepare(check for check in config.checks if check.name not in kept)
+        self._checks = kept | added
+        previous, self._retries = self._retries, CheckRetries(config)
+        if self._open_loop is None:
+            return
+        self._retries.continue_from(previous, kept)
+        self._start_schedules(self._open_loop.hand_over())
+        self._known_checks().record_start(self._clock.wall())
+        self._retries.request_first_probes(added, monotonic())
+        self._retry_wakeup.set()
+
+    def confirm(self, name: str, address: str | None) -> None:
+        """Repeat a check that failed at another location, if the check's own rate limit allows."""
+        self._retries.request_confirmation(name, address, monotonic())
+        self._wake_for_earlier_retry()
+
+    def close(self) -> None:
+        """Close the sockets that no task owns."""
+        for runner in self._unused_from:
+            runner.close()
+
+    def _prepare(self, checks: Iterable[Check]) -> dict[str, _RunningCheck]:
+        config, new_checks = self._config, list(checks)
+        runner = CheckRunner(new_checks, self._host, self._network, Resolver(config.resolver, config.domain_resolvers))
+        self._unused_from[runner] = 0.0
+        return {check.name: _RunningCheck(check, runner) for check in new_checks}
+
+    def _known_checks(self) -> KnownChecks:
+        folder = self._config.spool.dir
+        return KnownChecks(self._config.checks, folder / f"{self._host.name}.checks.json" if folder else None)
+
+    def _start_schedules(self, start: float) -> None:
+        checks = self._checks
+        self._open_loop = OpenLoop(
+            schedules_of(self._config, self._host, self._host_count, checks, origin=self._origin, start=start),
+            prepare=lambda tick: (tick, checks[tick.cell.endpoint]),
+            start=lambda probe: self._start(*probe, Level.ATTEMPT),
+            missed=self._recorder.missed,
+        )
+        self._group.create_task(self._open_loop.run())
+
+    async def _refresh(self) -> None:
+        """Periodically renew what pooled checks keep, and close the runners that no check uses any more."""
+        while True:
+            await asyncio.sleep(REFRESH_SECONDS)
+            used = {running.runner for running in self._checks.values()}
+            for runner, unused_from in list(self._unused_from.items()):
+                if runner not in used and unused_from < monotonic():
+                    runner.close()
+                    del self._unused_from[runner]
+            await asyncio.gather(*(runner.refresh(self._config.deadline_seconds) for runner in used))
+
+    async def _run_retries(self) -> None:
+        while True:
+            now = monotonic()
+            for confirmation in self._retries.due(now):
+                tick = Tick(confirmation.cell, next(self._extra_number), now)
+                self._start(tick, self._checks[tick.cell.endpoint], Level.CONFIRM, confirmation.address)
+            await self._sleep_until_retry(self._retries.next_due())
+
+    async def _sleep_until_retry(self, at: float) -> None:
+        """Sleep until monotonic time ``at``, or until an earlier retry is scheduled."""
+        self._retry_wakeup_at = at
+        self._retry_wakeup.clear()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS):
+                await self._retry_wakeup.wait()
+
+    def _wake_for_earlier_retry(self) -> None:
+        if self._retries.next_due() < self._retry_wakeup_at:
+            self._retry_wakeup.set()
+
+    def _start(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None = None) -> None:
+        self._group.create_task(self._probe_safely(tick, running, level, address))
+
+    async def _probe_safely(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None) -> None:
+        try:
+            await self._probe(tick, running, level, address)
+        except Exception:
+            logger.exception("check %s failed by our own fault", tick.cell)
+            if level is Level.ATTEMPT:
+                self._recorder.unobserved(tick.cell, tick.intended, "canary_fault")
+        self._wake_for_earlier_retry()
+
+    async def _probe(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None) -> None:
+        check, runner = running
+        started = self._recorder.started(tick.intended)
+        deadline = tick.intended + (check.deadline_seconds or self._config.deadline_seconds)
+        trace, verdict = await runner.run(check, tick.number + self._host.rank, deadline, address)
+        result = ProbeResult(
+            cell=tick.cell,
+            table=check.service or check.name,
+            intended=tick.intended,
+            started=started,
+            at=self._clock.wall(tick.intended),
+            trace=trace,
+            verdict=verdict,
+            level=level,
+            request_summary=trace.failed_step or check.request_summary,
+        )
+        is_counted = self._recorder.record(result)
+        if self._checks.get(check.name) is running:
+            self._update_retries(result, address, is_counted=is_counted)
+
+    def _update_retries(self, result: ProbeResult, aimed_at: str | None, *, is_counted: bool) -> None:
+        retries, name, trace, now = self._retries, result.cell.endpoint, result.trace, monotonic()
+        if pause := pause_seconds(trace.status, trace.headers, self._clock.wall(now)):
+            retries.pause(name, now + pause)
+        if is_counted:
+            retries.record_result(
+                name,
+                trace.address,
+                is_bad=result.verdict.outcome.is_bad,
+                started=result.intended,
+                ended=now,
+                is_planned=result.level is Level.ATTEMPT,
+                aimed_at=aimed_at,
+            )
+        elif result.level is Level.CONFIRM:
+            retries.record_no_result(name, aimed_at, now)
