@@ -20,7 +20,7 @@ from canary import process
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
 from canary.schedule.schedule import Schedule, Step
-from fivenines.embedded.part import tune_gc
+from fivenines.embedded.runtime import tune_gc
 
 
 async def until_told(work: Coroutine[None, None, None]) -> None:

@@ -86,7 +86,7 @@ class CheckWorker:
             check.name: running
             for check in config.checks
             if same_resolver and (running := self._checks.get(check.name))
-            if running.check.model_dump() == check.model_dump()
+            if running.check.model_dump(exclude={"locations"}) == check.model_dump(exclude={"locations"})
         }
         for name, (check, runner) in self._checks.items():
             if name not in kept:

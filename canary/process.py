@@ -53,14 +53,16 @@ async def run(
 ) -> None:
     """Run the hosts of ``zone`` until cancelled. Raises ``ValueError`` or ``OSError`` for unusable settings.
 
-    ``ready`` is set once the partition keys to probe are known for every DynamoDB table, and a collector has
-    acknowledged a batch of results from every host.
+    They get only the checks and endpoints of their zone, and idle if there are none. ``ready`` is set once the
+    partition keys to probe are known for every DynamoDB table, and a collector has acknowledged a batch of results
+    from every host.
     """
     if zone not in config.zones:
         raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
     if not config.collectors and config.jetstream is None:
         raise ValueError("canary.collectors is empty: name at least one collector to report to")
     renewed_secret(config.secret_access_key_file, "secret_access_key_file")  # report a missing file even if unused
+    config = config.share_of(zone)
     ports, metrics, report = ports or Ports(), Metrics(CollectorRegistry()), build_report(config, zone, VERSION)
     loopback, loopback_port = await serve_loopback()
     surroundings = Surroundings(

@@ -22,9 +22,9 @@ from fivenines.commands.options import (
     require_runnable_checks,
 )
 from fivenines.config.origin import Purpose
-from fivenines.embedded.part import configure_logging
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import read_resolved, saved_variables
+from fivenines.embedded.runtime import configure_logging
 from fivenines.embedded.single import serve
 
 cluster = typer.Typer(

@@ -21,8 +21,8 @@ from fivenines.commands.options import (
 from fivenines.config import Config
 from fivenines.embedded.gateway import EmbeddedGateway, public_url
 from fivenines.embedded.in_process import log_file, run_monitoring
-from fivenines.embedded.part import run
 from fivenines.embedded.preflight import StartupConflict
+from fivenines.embedded.runtime import run
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.masking import without_secrets
 

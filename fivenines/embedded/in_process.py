@@ -20,9 +20,10 @@ from fivenines.embedded.component_specs import ComponentSpec, gateway_component,
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.loop_thread import run_in_own_loop
-from fivenines.embedded.part import component_coroutine, configure_logging, tune_gc
+from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader, ReloadRejected
 from fivenines.embedded.resolved import save, saved_checks
+from fivenines.embedded.runtime import configure_logging, tune_gc
 from fivenines.embedded.wiring import resolve_monitoring
 
 LOG_BYTES = 10_000_000

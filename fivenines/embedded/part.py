@@ -6,16 +6,9 @@ SIGINT or SIGTERM, or until the supervisor exits. The command line uses the same
 
 import argparse
 import asyncio
-import contextlib
-import gc
-import logging
-import os
-import signal
 import sys
-import time
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable
 from pathlib import Path
-from typing import Any
 
 from prometheus_client import CollectorRegistry, disable_created_metrics
 
@@ -23,8 +16,8 @@ from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
 from fivenines.embedded.resolved import saved_variables
+from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.model.masking import without_secrets
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
@@ -70,30 +63,6 @@ def component_coroutine(
     raise ValueError(f"no part '{kind}'; there is: {', '.join(KINDS)}")
 
 
-async def run_until_stopped(make_coroutine: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
-    """Run ``make()`` until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
-    loop = asyncio.get_running_loop()
-    task = asyncio.ensure_future(make_coroutine())
-    for signal_number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(signal_number, task.cancel)
-    if parent_pipe is not None:
-        # The supervisor holds the other end and never writes, so a readable pipe means that it has exited.
-        loop.add_reader(parent_pipe, task.cancel)
-    with contextlib.suppress(asyncio.CancelledError):
-        await task
-
-
-def tune_gc() -> None:
-    """Exempt everything imported so far from garbage collection, and collect less often.
-
-    A full collection paused the process, and so a canary's probes, for 54 ms (`make bench NAME=canary-cost`). Young
-    objects are collected every 2,000 allocations instead of every 700; most are freed by then.
-    """
-    gc.collect()
-    gc.freeze()
-    gc.set_threshold(2000, 20, 50)
-
-
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:
     """Run a component in this process until it is stopped."""
 
@@ -105,33 +74,6 @@ def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None =
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
 
     run(run_until_stopped(make_coroutine, parent_pipe))
-
-
-def run(work: Coroutine[Any, Any, None]) -> None:
-    """Run ``work`` on uvloop if it is installed, otherwise on asyncio's default loop."""
-    try:
-        import uvloop  # noqa: PLC0415
-    except ImportError:
-        asyncio.run(work)
-    else:
-        uvloop.run(work)
-
-
-class _RedactingFormatter(logging.Formatter):
-    """A log formatter that strips credentials and queries from URLs, also in tracebacks and library messages."""
-
-    def format(self, record: logging.LogRecord) -> str:
-        return without_secrets(super().format(record))
-
-
-def configure_logging(handler: logging.Handler | None = None) -> None:
-    """Log one line per event with a UTC timestamp, to ``handler`` or else to standard error."""
-    logging.Formatter.converter = time.gmtime
-    handler = handler or logging.StreamHandler()
-    handler.setFormatter(
-        _RedactingFormatter("%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s", "%Y-%m-%dT%H:%M:%S")
-    )
-    logging.basicConfig(level=os.environ.get("FIVENINES_LOG", "INFO"), handlers=[handler])
 
 
 def main() -> int:

@@ -9,8 +9,9 @@ from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
-from fivenines.embedded.part import component_coroutine, run, run_until_stopped, tune_gc
+from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
 
 
 class _SingleComponent(ComponentTasks):
