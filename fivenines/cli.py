@@ -8,14 +8,19 @@ from typing import Annotated, Any, cast
 
 import typer
 
-from fivenines.commands.command_table import LazyCommands
+from fivenines.commands.command_table import COMMANDS, JOINED_COMMANDS, LazyCommands, is_for_joined_canary
 from fivenines.commands.repeated_options import NoRepeatedOptionsGroup
 
 
 class _RootGroup(NoRepeatedOptionsGroup):
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
-        self.commands = cast("dict[str, Any]", LazyCommands())
+        self.commands = cast("dict[str, Any]", LazyCommands(COMMANDS))
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        if args[0] in JOINED_COMMANDS and is_for_joined_canary(args[1:]):
+            self.commands = cast("dict[str, Any]", LazyCommands(COMMANDS | JOINED_COMMANDS))
+        return super().resolve_command(ctx, args)
 
 
 app = typer.Typer(

@@ -62,11 +62,15 @@ class ResultTransport:
 
 
 def build_result_transport(config: CanaryConfig, host: Host, boot: str, token: Secret) -> ResultTransport:
-    """Build the host's spool and transports. Raises ``OSError`` if the spool's folder is unusable.
+    """Build the host's spool, and its transports to the configured collectors."""
+    return spool_for(config, host, boot, build_transports(config, token, host.rank))
+
+
+def spool_for(config: CanaryConfig, host: Host, boot: str, host_transports: Sequence[Transport]) -> ResultTransport:
+    """Build the host's spool for these transports. Raises ``OSError`` if its folder is unusable.
 
     ``boot`` is the id of this process run.
     """
-    host_transports = build_transports(config, token, host.rank)
     names = [transport.name for transport in host_transports]
     store: SpoolStorage = MemoryStore()
     earlier: Sequence[BoundBatch] = ()

@@ -3,8 +3,11 @@
 Importing all of them takes a second and 70 MB, which a canary that runs for months should not pay.
 """
 
-from collections.abc import Iterator, Mapping
+import itertools
+import os
+from collections.abc import Iterator, Mapping, Sequence
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import typer
@@ -14,6 +17,7 @@ COMMANDS = {
     "up": "up:up",
     "watch": "watch:watch",
     "import": "importing:import_checks",
+    "join": "join:join",
     "demo": "demo:demo",
     "status": "status:status",
     "endpoints": "status:endpoints",
@@ -48,20 +52,36 @@ COMMANDS = {
 
 ``GROUP COMMAND`` adds a command from another module to a group.
 """
+JOINED_COMMANDS = {"up": "joined_folder:up", "status": "joined_folder:status"}
+"""These replace the commands of the same name in a folder that has joined a centre."""
+DEFAULT_STATE_DIR = Path(".fivenines")
+
+
+def is_for_joined_canary(arguments: Sequence[str]) -> bool:
+    """Return True if a command's arguments name no centre, and their state folder is that of a joined canary."""
+    words = [word for each in arguments for word in (each.split("=", 1) if each.startswith("--") else [each])]
+    if any(word in ("--config", "--cfa") or word.startswith("-c") for word in words):
+        return False
+    state_dir = dict(itertools.pairwise(words)).get("--state-dir", DEFAULT_STATE_DIR)
+    try:
+        return (Path(state_dir) / "joined" / "membership.json").exists()
+    except PermissionError:  # only the canary's user may look inside; its command says so
+        return os.path.isdir(Path(state_dir) / "joined")  # noqa: PTH112 - Path.is_dir raises without permission
 
 
 class LazyCommands(Mapping[str, Any]):
     """The top-level commands by name, each built when it is first looked up."""
 
-    def __init__(self) -> None:
+    def __init__(self, places: Mapping[str, str]) -> None:
+        self._places = places
         self._built: dict[str, Any] = {}
 
     def __getitem__(self, name: str) -> Any:
         if name not in self._built:
             if name not in list(self):
                 raise KeyError(name)
-            command = build_command(name, COMMANDS[name])
-            for words, place in COMMANDS.items():
+            command = build_command(name, self._places[name])
+            for words, place in self._places.items():
                 group, _, subcommand = words.partition(" ")
                 if group == name and subcommand:
                     command.add_command(build_command(subcommand, place))
@@ -69,7 +89,7 @@ class LazyCommands(Mapping[str, Any]):
         return self._built[name]
 
     def __iter__(self) -> Iterator[str]:
-        return (name for name in COMMANDS if " " not in name)
+        return (name for name in self._places if " " not in name)
 
     def __len__(self) -> int:
         return sum(1 for _ in self)

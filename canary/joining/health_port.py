@@ -1,0 +1,59 @@
+"""The optional port of a joined canary: ``/live``, ``/ready`` and ``/metrics`` (shell).
+
+It does without aiohttp, which would take a fifth of the canary's memory.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable
+from http import HTTPStatus
+
+from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
+
+REQUEST_SECONDS = 5.0
+MAX_CONNECTIONS = 32
+"""More are closed at once, so that clients cannot use up the open files that probes need."""
+
+
+class HealthPort:
+    """Responds to one request per connection. ``is_ready`` tells whether an assignment is running."""
+
+    def __init__(self, registry: CollectorRegistry, is_ready: Callable[[], bool]) -> None:
+        self._registry = registry
+        self._is_ready = is_ready
+        self._connections = 0
+
+    @contextlib.asynccontextmanager
+    async def listening(self, host: str, port: int) -> AsyncIterator[None]:
+        """Serve for the duration of the block. Raises ``OSError`` with the remedy."""
+        try:
+            server = await asyncio.start_server(self._serve, host, port)
+        except OSError as error:
+            raise OSError(f"cannot listen on {host}:{port} ({error.strerror}); choose another --health-port") from error
+        with contextlib.closing(server):
+            yield
+
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._connections += 1
+        try:
+            with contextlib.suppress(OSError, ValueError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+                if self._connections <= MAX_CONNECTIONS:
+                    async with asyncio.timeout(REQUEST_SECONDS):
+                        method, target, _ = (await reader.readuntil(b"\r\n\r\n")).split(b" ", 2)
+                        writer.write(self._response(method, target.partition(b"?")[0]))
+                        writer.close()
+                        await writer.wait_closed()
+        finally:
+            self._connections -= 1
+            writer.transport.abort()
+
+    def _response(self, method: bytes, path: bytes) -> bytes:
+        status, kind, body = HTTPStatus.OK, "text/plain", b"ok\n"
+        if method not in (b"GET", b"HEAD") or path not in (b"/live", b"/ready", b"/metrics"):
+            status, body = HTTPStatus.NOT_FOUND, b"use GET /live, /ready or /metrics\n"
+        elif path == b"/metrics":
+            kind, body = CONTENT_TYPE_LATEST, generate_latest(self._registry)
+        elif path == b"/ready" and not self._is_ready():
+            status, body = HTTPStatus.SERVICE_UNAVAILABLE, b"no assignment yet\n"
+        head = f"HTTP/1.1 {status:d} {status.phrase}\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n"
+        return f"{head}Connection: close\r\n\r\n".encode() + (body if method != b"HEAD" else b"")
