@@ -241,7 +241,7 @@ def _build_application(config: CfaConfig, engine: Engine, api: Api, mitigator: M
     app = api.application()
     ledger_tls = _collector_tls(config, config.ledger_urls)
     history = HistoryApi(engine, api.services, ledger_tls)
-    api.add_status_page(app, ledger_tls)
+    api.add_ledger_routes(app, ledger_tls)
     app.router.add_get("/v1/mitigations", mitigator.get)
     app.router.add_get("/v1/history", history.get)
     return app

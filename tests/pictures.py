@@ -15,6 +15,7 @@ from playwright.async_api import expect
 from tests.cfa import sample_report
 from tests.dashboards.browser import DESKTOP, PHONE, browser
 from tests.dashboards.conftest import console
+from tests.dashboards.sample_locations import troubled
 from tests.dashboards.sample_services import INCIDENT_ID, bad_night
 from tools.boards.draw import draw as draw_board
 
@@ -23,9 +24,10 @@ FOLDER = Path(__file__).parents[1] / "docs" / "pictures"
 
 def draw_console(address: str, file: Path, **options: Any) -> None:
     """One screen of the console."""
+    answers = bad_night(time.time()) | ({"fleet": troubled(time.time())} if address == "/locations" else {})
 
     async def draw() -> None:
-        async with browser(**options) as page, console(bad_night(time.time())) as running:
+        async with browser(**options) as page, console(answers) as running:
             await page.goto(running.url + address)
             await expect(page.get_by_text("Loading…")).to_have_count(0)
             await page.screenshot(path=file)
@@ -38,6 +40,7 @@ PICTURES: dict[str, Callable[[Path], None]] = {
     "console": partial(draw_console, "/", viewport=DESKTOP),
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
     "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 995}),
+    "console-locations": partial(draw_console, "/locations", viewport=DESKTOP | {"height": 900}),
     "report": sample_report.draw,
     "board": draw_board,
 }

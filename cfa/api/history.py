@@ -13,24 +13,20 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-import msgspec
 from aiohttp import web
 
+from cfa.api.ledger_points import read_points
 from cfa.api.parameters import parse_choice, parse_time
 from cfa.api.service_routes import ServicesApi
 from cfa.api.services import history
 from cfa.engine.engine import Engine
-from cfa.feeds.collector_client import CollectorClient
-from cfa.feeds.port import FeedUnavailable
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point
 
 CACHE_SECONDS = 10.0
-LEDGER_TIMEOUT_SECONDS = 30.0
 MAX_WAITING = 24
 """Limit on requests waiting for the ledgers, which leaves the API capacity for other requests."""
-_DECODE = msgspec.json.Decoder(list[Point]).decode
 
 
 @dataclass(slots=True)
@@ -140,25 +136,4 @@ class HistoryApi:
     async def _read_ledgers(
         self, kind: str, names: Collection[str], starts: range, missing: dict[str, str]
     ) -> list[Point]:
-        """Return the points of all collectors that are not ``missing``, and add those that fail to ``missing``."""
-        steps = history.ledger_starts(starts)
-        query: dict[str, Any] = {
-            "kind": kind,
-            "service": list(names),
-            "start": steps.start,
-            "end": steps.stop,
-            "step": steps.step,
-        }
-
-        async def read(url: str) -> list[Point]:
-            client = CollectorClient(url, self._engine.config.collector_token_file, self._tls)
-            try:
-                return await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, _DECODE)
-            except FeedUnavailable as error:
-                missing[url] = str(error)
-                return []
-            finally:
-                await client.close()
-
-        ledgers = await asyncio.gather(*(read(url) for url in self._engine.config.ledger_urls if url not in missing))
-        return [point for points in ledgers for point in points]
+        return await read_points(self._engine.config, self._tls, kind, names, starts, missing=missing)

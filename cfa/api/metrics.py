@@ -25,6 +25,8 @@ from fivenines_core.model.masking import without_secrets
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
 """Kinds of scope that are exported. Partitions are unbounded in number and available only through the API."""
 MAX_SCOPES_PER_KIND = 100
+MAX_CELLS = 5_000
+"""The limit on exported cells, each of seven series. 30 locations with 1,000 checks have 30,000."""
 _WINDOW_LABELS = ("scope_kind", "scope", "side", "window")
 _CELL_LABELS = ("zone", "endpoint", "operation", "connection")
 
@@ -124,7 +126,9 @@ async def render_in_chunks(*sources: Iterable[Metric]) -> bytes:
 
 
 def matrix_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
-    """Return the metric families of the probe matrix, in chunks."""
+    """Return the metric families of the probe matrix, in chunks. Beyond the limit, cells with failures are kept."""
+    if len(rows) > MAX_CELLS:
+        rows = sorted(rows, key=lambda row: not row["bad"])[:MAX_CELLS]
     return chain.from_iterable(map(_matrix_families, chunk_rows(rows)))
 
 

@@ -16,8 +16,10 @@ from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
+from cfa.api.by_location import ByLocationApi
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.gate import GateApi
+from cfa.api.location_metrics import location_metrics
 from cfa.api.locations import LocationsApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.operators import OperatorApi
@@ -75,6 +77,7 @@ class Api:
         self.operators = OperatorApi(engine, store)
         self.services = ServicesApi(engine, store, self._health)
         self.gate = GateApi(engine, self.services.catalogue.store)
+        self._by_location: ByLocationApi | None = None
         self._access = build_access(engine.config)
 
     def application(self) -> web.Application:
@@ -94,11 +97,14 @@ class Api:
         app.router.add_get("/metrics", self.metrics)
         return app
 
-    def add_status_page(self, app: web.Application, ledger_tls: ssl.SSLContext | None) -> None:
-        """Add the status page's route, which also reads from the collectors."""
+    def add_ledger_routes(self, app: web.Application, ledger_tls: ssl.SSLContext | None) -> None:
+        """Add the routes of the status page and of the figures by location, which read from the collectors."""
         counts = DailyCounts(self._engine.config, self.services.catalogue.store, ledger_tls)
         app.router.add_get("/v1/status-page", StatusPageApi(self._engine, self._store, self.services, counts).get)
         app.on_cleanup.append(lambda _: counts.close())
+        by_location = self._by_location = ByLocationApi(self._engine, self.services, ledger_tls)
+        app.router.add_get("/v1/by-location", by_location.get)
+        app.on_cleanup.append(lambda _: by_location.close())
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -240,7 +246,12 @@ class Api:
         self._metrics.status, self._metrics.refused = status, self.refused
         body = generate_latest(self._registry)
         blips = await self.services.blip_counts()
-        body += await render_in_chunks(matrix_metrics(status["matrix"]), service_metrics(self.services.board(), blips))
+        figures = await self._by_location.figures() if self._by_location else None
+        body += await render_in_chunks(
+            matrix_metrics(status["matrix"]),
+            service_metrics(self.services.board(), blips),
+            location_metrics(self._engine.evaluator.locations(self._engine.now()), figures),
+        )
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 

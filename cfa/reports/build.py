@@ -107,6 +107,7 @@ def build_report(
     aggregator.add_latency(latency.take(np.isin(latency.start, aggregator.starts)))
     aggregator.add_unobserved(unobserved)
     bins.add(cells, tables, latency)
+    bins.locations.add(sum_rows("locations", rows))
     return assemble_report(terms, aggregator, bins, incidents, now=now)
 
 
@@ -158,6 +159,7 @@ def assemble_report(
         titles={name: service.title for name, service in services.items() if service.title},
         jobs={name: service.job.description for name, service in services.items() if service.job},
         trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, _services_of(aggregator)),
+        locations=tuple(bins.locations.lines(terms.inventory, terms.slow)),
     )
 
 

@@ -2,6 +2,7 @@
 
 The counts come from the ledger, the collector's database of five-minute sums. The ledger offers several kinds of sums:
 ``cells`` groups requests by zone and endpoint, ``tables`` groups them by table, and ``latency`` holds histograms.
+``locations`` has both outcomes and histograms, by table and zone.
 """
 
 import asyncio
@@ -12,6 +13,7 @@ from itertools import pairwise
 from typing import Protocol
 
 from cfa.config import CfaConfig
+from cfa.feeds.port import FeedUnavailable
 from cfa.reports.aggregate import IntervalAggregator
 from cfa.reports.build import ReportTerms, assemble_report
 from cfa.reports.incidents import ReportedIncident
@@ -21,6 +23,7 @@ from cfa.reports.summary import ReportBins
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
 from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.totals import Totals, merge_totals
 
 CHUNK_SECONDS = 86400
@@ -83,7 +86,7 @@ async def compute_report(
         aggregator.add_unobserved(await ledger.unobserved(start, end))
         bins.add(cells, tables)
         if objectives.slow or bins.has_services:
-            latency = await ledger.totals("latency", start, end)
+            latency = await _read_latency_and_locations(ledger, bins, start, end)
             aggregator.add_latency(latency)
             bins.add(latency)
     if aggregator.rows:
@@ -92,6 +95,20 @@ async def compute_report(
         bins.period_totals.add(counters)
     report = assemble_report(ReportTerms.of(config), aggregator, bins, incidents, now=now)
     return report if counters is None or counters.version.all() else replace(report, provisional=True)
+
+
+async def _read_latency_and_locations(ledger: ReportSource, bins: ReportBins, start: int, end: int) -> Totals:
+    """Add the services' sums by location to ``bins``, and return the latency histograms, which are part of those sums."""
+    if bins.has_services:
+        try:
+            by_location = await ledger.totals("locations", start, end)
+        except FeedUnavailable as error:
+            if not str(error).startswith("HTTP 400"):  # an older collector does not know this kind
+                raise
+        else:
+            bins.locations.add(by_location)
+            return replace(by_location, kind="latency", counts=by_location.counts[len(OUTCOMES) :])
+    return await ledger.totals("latency", start, end)
 
 
 def incidents_needed_from(period: Period, now: float) -> int:

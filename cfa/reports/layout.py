@@ -17,6 +17,7 @@ from cfa.reports.model import (
     AvailabilityFigure,
     DayLine,
     LatencyLine,
+    LocationLine,
     Report,
     ScopeSummary,
     TotalLine,
@@ -49,6 +50,7 @@ class Headline:
     latency: LatencyLine | None
     outages: tuple[tuple[ReportedIncident, Outage], ...]
     blips: tuple[tuple[ReportedIncident, Outage], ...]
+    locations: tuple[LocationLine, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,7 +103,7 @@ def build_headlines(report: Report) -> list[Headline]:
     summaries = {(summary.scope_kind, summary.scope): summary for summary in report.summaries}
     notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
     blips = [incident for incident in report.incidents if incident.blip]
-    pages = []
+    pages, locations = [], locations_by_service(report)
     for (kind, scope), by_source in by_scope.items():
         first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
         pages.append(
@@ -115,12 +117,22 @@ def build_headlines(report: Report) -> list[Headline]:
                 latency=next((line for line in report.latency if line.scope == scope and line.n), None),
                 outages=tuple(outage_rows(notified, scope or None, report)),
                 blips=tuple(outage_rows(blips, scope, report)),
+                locations=tuple(locations.get(scope, ()) if scope else ()),
             )
         )
     services = [page for page in pages if page.figure.scope_kind == "service"]
     services.sort(key=lambda page: worst_first(page.figure))
     show_region = not services or has_store(report)
     return services + [page for page in pages if page.figure.scope_kind == "region" and show_region]
+
+
+def locations_by_service(report: Report) -> dict[str, list[LocationLine]]:
+    """Return each service's lines by location, and under "" those of all services. Empty with only one location."""
+    by_service = defaultdict(list)
+    if len({line.location for line in report.locations}) > 1:
+        for line in report.locations:
+            by_service[line.scope].append(line)
+    return dict(by_service)
 
 
 def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
@@ -185,6 +197,8 @@ def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
             f"{report.span.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})",
         )
     yield "Without data", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
+    if len(page.locations) > 1:
+        yield "By location", wording.describe_locations(page.locations, page.figure.objective)
     for trend in report.trends.services if report.trends else ():
         if report.trends and trend.service == page.name:
             yield from trend_wording.warnings(trend, report.trends)

@@ -156,6 +156,25 @@ class CoverageLine:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class LocationLine:
+    """One location's probes of one service, or with the ``scope_kind`` ``all`` of all services together.
+
+    A service's lines add up to its canaries' :class:`TotalLine`. ``ratio`` and the percentiles are None without data.
+    ``unobserved_minutes`` is the time in which the location had no result although one was due.
+    """
+
+    scope_kind: str
+    scope: str
+    location: str
+    n: int
+    bad: int
+    ratio: float | None
+    p50_ms: float | None
+    p99_ms: float | None
+    unobserved_minutes: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class TotalLine(SourcedLine):
     """The totals of one service, component or table over the period. Each gets a line, however many there are."""
 
@@ -280,6 +299,7 @@ class Report:
     titles: dict[str, str] = field(default_factory=dict)
     jobs: dict[str, str] = field(default_factory=dict)
     trends: Trends | None = None
+    locations: tuple[LocationLine, ...] = ()
 
     @property
     def outages(self) -> list[Outage]:

@@ -27,6 +27,7 @@ def render(report: Report, max_rows: int = PAGE_ROWS) -> str:
         "report.html.j2",
         report,
         most=max_rows,
+        locations=layout.locations_by_service(report),
         has_store=layout.has_store(report),
         sources=sources,
         by_letter=layout.sla_figures_by_source(report),

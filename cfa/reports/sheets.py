@@ -10,7 +10,16 @@ from pathlib import Path
 from typing import Any
 
 from cfa.reports.incidents import Outage, ReportedIncident
-from cfa.reports.model import AvailabilityFigure, CoverageLine, DayLine, IntervalLine, LatencyLine, Report, TotalLine
+from cfa.reports.model import (
+    AvailabilityFigure,
+    CoverageLine,
+    DayLine,
+    IntervalLine,
+    LatencyLine,
+    LocationLine,
+    Report,
+    TotalLine,
+)
 from cfa.reports.trend_model import WeekTrend
 
 TABLES: dict[str, tuple[str, type]] = {
@@ -23,6 +32,7 @@ TABLES: dict[str, tuple[str, type]] = {
     "incidents": ("incidents", ReportedIncident),
     "outages": ("outages", Outage),
     "weeks": ("weeks", WeekTrend),
+    "locations": ("locations", LocationLine),
 }
 """File name suffixes, mapped to the attribute of the report that holds the rows, and to their type."""
 TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", "closed_at", "episodes")

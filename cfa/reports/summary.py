@@ -13,6 +13,7 @@ from cfa.api.services.budget import full_budget_remaining
 from cfa.config.slow import SlowObjective
 from cfa.reports.aggregate import IntervalAggregator, Ints, ScopeKey
 from cfa.reports.counting import bad_outcomes, is_counted
+from cfa.reports.locations import LocationSums
 from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
 from cfa.reports.period import Period
 from cfa.reports.sla import verdict_from_counts
@@ -22,6 +23,7 @@ from cfa.reports.trend_model import DEFAULT_WEEKS
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
@@ -82,6 +84,7 @@ class ReportBins:
 
     ``period_totals`` has one bin for the whole period. ``recent`` has bins for the last four weeks and the 30-day
     error budget, from ``since`` onwards. ``hours`` has a latency histogram for each hour. ``trends`` reaches further back.
+    ``locations`` has the period's probes by service and location.
     """
 
     def __init__(self, period: Period, until: int) -> None:
@@ -92,6 +95,7 @@ class ReportBins:
         self.recent = TimeBins((self.since, *(week.start for week in self.weeks), until), "service", "region")
         self.hours = TimeBins((*range(period.start, until, 3600), until), "service")
         self.trends = TrendCounts(until, DEFAULT_WEEKS, period.zone)
+        self.locations = LocationSums(range(period.start, until, INTERVAL_SECONDS))
 
     def add(self, *chunks: Totals) -> None:
         """Add ledger sums of any kind to the bins that use them."""

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from math import ceil, floor, log10
 
 from cfa.reports.incidents import Outage
-from cfa.reports.model import AvailabilityFigure, LatencyLine, TotalLine
+from cfa.reports.model import AvailabilityFigure, LatencyLine, LocationLine, TotalLine
 from fivenines_core.model import formatting
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
@@ -26,6 +26,7 @@ PLACES = {
     "router": "at {}",
 }
 """The phrase for each key of an incident's scope."""
+MAIL_LOCATIONS = 3
 VERDICTS = {"ok": "met", "breach": "missed", "not_enough_evidence": "not enough evidence", "unobserved": "unobserved"}
 
 
@@ -102,6 +103,41 @@ def within(bound_ms: float | None) -> str:
 def in_time(line: LatencyLine) -> str:
     """Return a sentence that states how many responses met the latency limit."""
     return f"{against(line.ratio, line.objective)} of the responses came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
+
+
+def milliseconds(value: float | None) -> str:
+    """Format a latency as the console does."""
+    return "–" if value is None else formatting.latency(value)
+
+
+def unobserved(line: LocationLine) -> str:
+    """Format the time that a location did not observe."""
+    if not line.n:
+        return "all the time"
+    return duration(line.unobserved_minutes * 60) if line.unobserved_minutes else "–"
+
+
+def other_locations(lines: Sequence[LocationLine], objective: float) -> str:
+    """Summarise locations that are not listed, such as ``25 more locations: 99.99 % or better; 2 without data``."""
+    ratios = [line.ratio for line in lines if line.ratio is not None]
+    facts = [against(min(ratios), objective) + " or better" * (min(ratios) < 1)] if ratios else []
+    facts += [f"{count:,} without data"] if (count := len(lines) - len(ratios)) else []
+    facts += (
+        [f"{count:,} with gaps"] if (count := sum(bool(line.n and line.unobserved_minutes) for line in lines)) else []
+    )
+    return f"{counted(len(lines), 'more location')}: {', '.join(facts)}"
+
+
+def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
+    """Describe a service from its worst locations in one line, for the mail."""
+    phrases = [
+        f"{line.location}: {against(line.ratio, objective) if line.n else 'no data'}"
+        + (f", median {milliseconds(line.p50_ms)}" if line.p50_ms is not None else "")
+        + (f", {unobserved(line)} not observed" if line.n and line.unobserved_minutes else "")
+        for line in lines[:MAIL_LOCATIONS]
+    ]
+    rest = lines[MAIL_LOCATIONS:]
+    return "; ".join([*phrases, other_locations(rest, objective)] if rest else phrases)
 
 
 def impact(outage: Outage) -> str:

@@ -14,9 +14,9 @@ import numpy as np
 
 from collector.ledger.columns import sum_tables
 from collector.queries.ledger import LedgerReader
+from fivenines_core.model.location_counts import GOOD_AND_BAD, WIDTH, location_counts, service_and_location
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.location_counts import GOOD_AND_BAD, WIDTH, location_counts, service_and_location
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import ALL_SERVICES, SOURCES, STORE, Point
 from fivenines_core.wire.totals import Ints, TotalKey, Totals

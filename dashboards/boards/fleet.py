@@ -15,9 +15,44 @@ _HOST_STATES = (
     f" or 2 * group by (region, host) (last_over_time({q.select('canary_recused', q.ZONE)}[1h]))"
 )
 _HOST_SCALE = p.Scale(colors={0: "blue", 1: "orange", 2: "red"}, words={0: "probing", 1: "recused", 2: "silent"})
+_LOCATION_SCALE = p.Scale(
+    colors={0: "blue", 1: p.GRAY, 2: "orange", 3: "red"},
+    words={0: "reporting", 1: "waiting", 2: "problem", 3: "silent"},
+)
+
+
+def _by_location(metric: str, *matchers: str) -> str:
+    return f"max by (region, location) ({q.engine(metric, *matchers)})"
+
+
+_STATES = _by_location("cfa_location_state")
+_COLUMNS = {
+    "State": (_LOCATION_SCALE, _STATES),
+    "Last seen": (p.MOMENT, f"1000 * {_by_location('cfa_location_last_seen_timestamp_seconds')}"),
+    "Checks": (p.COUNT, _by_location("cfa_location_checks")),
+    "Assigned": (p.COUNT, _by_location("cfa_location_assigned_checks")),
+    "Configuration": (p.Scale(colors={0: "orange", 1: "text"}, words={0: "outdated", 1: "up to date"}), _by_location("cfa_location_up_to_date")),
+    "Available": (p.AVAILABILITY, _by_location("cfa_location_availability_ratio")),
+    "Median": (p.SECONDS, _by_location("cfa_location_latency_seconds", 'quantile="0.5"')),
+    "p99": (p.SECONDS, _by_location("cfa_location_latency_seconds", 'quantile="0.99"')),
+}  # fmt: skip
 
 BOARD = board(
     "canary-fleet", "Canary fleet", "Whether canaries probe on time and their results arrive.",
+    [
+        p.single_stat("Locations reporting", "They report, and have no problem.", p.Scale(colors={0: "red", 1: "blue"}), f"sum({_STATES} == bool 0)"),
+        p.single_stat("Locations with a problem", "The console's page Locations gives the remedy.", p.WARNINGS, f"sum({_STATES} == bool 2)"),
+        p.single_stat("Locations silent", "They have stopped reporting to the centre.", p.FAULTS, f"sum({_STATES} == bool 3)"),
+        p.single_stat("Checks that nobody runs", "No location runs them.", p.FAULTS, f"sum({q.engine('cfa_checks_unwatched')})"),
+    ],
+    [
+        p.value_table(
+            "Locations, worst first", "Availability and latency cover all services in the last 24 hours, as on the console.",
+            ("region", "location"), _COLUMNS, ("-State", "Available", "Location"),
+        ),
+    ],
+    [p.timeline("Locations over time", "The state of each location.", _LOCATION_SCALE, _STATES, "{{location}}")],
+    "Canaries with a metrics port (joined ones have none)",
     [
         p.single_stat("Hosts probing", "Canary hosts that are fit to measure.", p.Scale(colors={0: "red", 1: "blue"}), f"sum(({_HOST_STATES}) == bool 0)"),
         p.single_stat("Hosts recused", "They found themselves unfit. Their results are stored but not used.", p.WARNINGS, f"sum({_UNTRUSTED})"),

@@ -39,12 +39,22 @@ BOARD = board(
             p.AVAILABILITY, {"{{endpoint}}": q.service_availability(_ATTEMPTS, by="endpoint")},
         ),
         p.graph(
-            "Availability by the canary's zone", "If one line falls, look at the network from that zone.",
-            p.AVAILABILITY, {"{{zone}}": q.service_availability(_ATTEMPTS, by="zone")},
-        ),
-        p.graph(
             "Failed probes", "What the canaries got in place of a good answer.",
             p.RATE, {"{{outcome}}": q.service_rate(_ATTEMPTS, q.FAILED, by="outcome")},
+        ),
+    ],
+    "By location",
+    [
+        p.graph(
+            "Availability by location", "If one line falls, look at the network from there. A location without probes has no line.",
+            p.AVAILABILITY, {"{{zone}}": q.service_availability(_ATTEMPTS, by="zone")},
+        ),
+        *(
+            p.graph(
+                f"Latency by location, {name}", "Successful probes, estimated from histogram buckets.",
+                p.SECONDS, {"{{zone}}": q.service_latency(_DURATIONS, quantile, by="zone")},
+            )
+            for name, quantile in (("median", 0.5), ("p99", 0.99))
         ),
     ],
     "Incidents and budget",

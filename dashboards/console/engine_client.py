@@ -89,6 +89,13 @@ class AlarmEngineClient:
                 await self._raise_if_standby()
             raise
 
+    async def read_optional(self, path: str, kind: type[PayloadT]) -> PayloadT | None:
+        """Like :meth:`read`, for a part that a page can do without: return None if it is unavailable."""
+        try:
+            return _decode(await self.get(path), kind, path)
+        except Unavailable:
+            return None
+
     async def _raise_if_standby(self) -> None:
         """Raise :class:`Standby` if the engine is a standby. Check ``/ready`` first, as ``/v1/status`` may be large."""
         if b'"follows ' in (await self.get("/ready")).body:

@@ -56,7 +56,7 @@ def is_stale(monitoring: Monitoring) -> bool:
     return (monitoring.data_age_seconds or 0.0) > STALE_AFTER_SECONDS and monitoring.canaries.known > 0
 
 
-def headline(response: Services, problem: str | None) -> Headline:
+def headline(response: Services, problem: str | None, fleet_warnings: Sequence[str] = ()) -> Headline:
     """Return the headline for the worst known problem. ``problem`` explains why the engine's response is missing."""
     zone = response.time_zone
     if problem:
@@ -84,7 +84,7 @@ def headline(response: Services, problem: str | None) -> Headline:
             return Headline(display.mood, title, "No incident is open.")
     if not response.counts.get("ok"):
         return Headline("unknown", "Nothing is measured yet", "Add a service with: fivenines watch URL")
-    if monitoring_problems := problems(response.monitoring):
+    if monitoring_problems := [*problems(response.monitoring), *fleet_warnings]:
         return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
     return Headline("healthy", "All healthy", f"{total}, no open incident.")
 

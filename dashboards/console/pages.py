@@ -18,6 +18,8 @@ from dashboards.console.payloads.monitoring import Mutes
 from dashboards.console.payloads.services import Service, Services
 from dashboards.console.payloads.status import Status
 from dashboards.console.rendering import Renderer, View, segment
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.fleet import Fleet
 
 PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
@@ -33,7 +35,7 @@ class OperatorPages:
     """The page handlers. The last home page data is kept, to show as outdated if the alarm engine is unreachable."""
 
     def __init__(self, engine: AlarmEngineClient, histories: HistoryCache, renderer: Renderer) -> None:
-        self._read = engine.read
+        self._read, self._read_optional = engine.read, engine.read_optional
         self._histories = histories
         self._renderer = renderer
         self._last_home_page: Services | None = None
@@ -47,6 +49,7 @@ class OperatorPages:
             "/incidents": self._incidents,
             "/incidents/{id:[^/]+}": self._incident,
             "/live/incidents/{id:[^/]+}": self._incident,
+            "/locations": self._locations,
             "/maintenance": self._maintenance,
             "/monitoring": self._monitoring,
             "/scopes": self._scopes,
@@ -72,14 +75,29 @@ class OperatorPages:
         rows, folded = overview.split_rows(response.services) if is_first_screen else (response.services, [])
         is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
         names, wait = [row.name for row in rows], None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
-        hours, days, details = await asyncio.gather(
+        hours, days, details, figures, fleet = await asyncio.gather(
             self._histories.get(names, HistoryQuery("1d", by_location=True) if is_detailed else LAST_DAY, wait),
             self._histories.get(names, DAYS, wait),
             self._details(names if is_detailed else ()),
+            asyncio.gather(*(self._by_location(name) for name in names if is_detailed)),
+            self._fleet(is_reachable=not problem),
         )
         values = {"found": response, "now": response.at, "problem": problem, "rows": rows, "folded": folded}
         paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
+        values |= {"fleet": fleet, "figures": dict(zip(names, figures, strict=False))}
         return View("services.html", {**values, **paging, "hours": hours, "days": days, "detailed": details})
+
+    async def _fleet(self, *, is_reachable: bool) -> Fleet | None:
+        return await self._read_optional("/v1/locations", Fleet) if is_reachable else None
+
+    async def _by_location(self, service: str = "", span: str = "1d") -> ByLocation | None:
+        return await self._read_optional(
+            f"/v1/by-location?{urlencode({'service': service, 'range': span})}", ByLocation
+        )
+
+    async def _locations(self, _request: web.Request) -> View:
+        fleet, figures = await asyncio.gather(self._read("/v1/locations", Fleet), self._by_location())
+        return View("locations.html", {"fleet": fleet, "figures": figures, "now": fleet.at})
 
     async def _details(self, names: Sequence[str]) -> dict[str, Service]:
         """Return these services in detail, or none if that fails: their rows are worth showing without it."""
@@ -93,13 +111,16 @@ class OperatorPages:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
         service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", Service)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
-        past, series, days = await asyncio.gather(
+        past, series, days, figures = await asyncio.gather(
             self._read(f"/v1/incidents?{past_query}", Incidents),
             self._histories.get([name], HistoryQuery(span, by_location=True)),
             self._histories.get([name], DAYS),
+            self._by_location(name, span),
         )
         graphs = {"ranges": RANGES, "span": span, "series": series.get(name), "days": days.get(name)}
-        return View("service.html", {"service": service, "now": service.at, "past": past, **graphs})
+        return View(
+            "service.html", {"service": service, "now": service.at, "past": past, "by_location": figures, **graphs}
+        )
 
     async def _incidents(self, request: web.Request) -> View:
         days = _choice_param(request, "days", ("1", "7", "30", "90"))

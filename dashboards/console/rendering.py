@@ -21,13 +21,14 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
-from dashboards.console import graphs, incident, jobs, matrix, overview, service_detail, wording
+from dashboards.console import graphs, incident, jobs, locations, matrix, overview, service_detail, wording
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.payloads.services import Services
 from fivenines_core.io.responses import accepts_gzip
+from fivenines_core.wire.fleet import Fleet
 
 CACHE_SECONDS = 0.25
-TIME_ZONE_CACHE_SECONDS = 10.0
+FRAME_CACHE_SECONDS = 10.0
 PATH_PREFIX = re.compile(r"(/[\w~-][\w.~-]*)+/?", re.ASCII)
 """A usable ``X-Forwarded-Prefix``: a plain path, which cannot name another host."""
 
@@ -63,7 +64,7 @@ class Renderer:
 
     def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient) -> None:
         self._engine = engine
-        self._time_zone, self._time_zone_expires_at = "UTC", 0.0
+        self._time_zone, self._is_distributed, self._frame_expires_at = "UTC", False, 0.0
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
         self._templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
@@ -74,14 +75,16 @@ class Renderer:
             auto_reload=False,
         )
         self._templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
-        self._templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs}
+        self._templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
         self._templates.globals |= {"config": config}
         self._templates.filters["segment"] = segment
 
     def render_text(self, view: View, request: web.Request) -> str:
         """Render a view to text."""
         common = {"url": request.rel_url, "root": root_of(request), "zone": self._time_zone, "now": time.time()}
-        return self._templates.get_template(view.template).render({**common, **view.values})
+        return self._templates.get_template(view.template).render(
+            {**common, "is_distributed": self._is_distributed, **view.values}
+        )
 
     def handler(self, viewer: Viewer) -> Handler:
         """Wrap a view function as a cached HTTP handler. The view must depend only on the request's URL."""
@@ -105,15 +108,17 @@ class Renderer:
         self._page_cache.clear()
 
     async def _render(self, viewer: Viewer, request: web.Request) -> _Rendered:
-        view, _ = await asyncio.gather(_view_or_error(viewer, request), self._refresh_time_zone())
+        view, _ = await asyncio.gather(_view_or_error(viewer, request), self._refresh_frame())
         return _Rendered(view.status, self.render_text(view, request).encode())
 
-    async def _refresh_time_zone(self) -> None:
-        """Follow the alarm engine's ``time_zone``, and keep the last known one while it is unavailable."""
-        if time.monotonic() >= self._time_zone_expires_at:
+    async def _refresh_frame(self) -> None:
+        """Follow the alarm engine's ``time_zone`` and locations, and keep what is known while it is unavailable."""
+        if time.monotonic() >= self._frame_expires_at:
             with suppress(Unavailable):
                 self._time_zone = (await self._engine.read("/v1/services?limit=0", Services)).time_zone
-                self._time_zone_expires_at = time.monotonic() + TIME_ZONE_CACHE_SECONDS
+                if fleet := await self._engine.read_optional("/v1/locations", Fleet):
+                    self._is_distributed = locations.is_distributed(fleet)
+                self._frame_expires_at = time.monotonic() + FRAME_CACHE_SECONDS
 
 
 def root_of(request: web.Request) -> str:

@@ -1,17 +1,19 @@
 """Arrange a service's checks, locations and tables for its page, and explain a missed objective (pure)."""
 
 from collections import defaultdict
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import overview, wording
+from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile
-from dashboards.console.payloads.history import LocationCounts, Series
+from dashboards.console.payloads.history import Series
 from dashboards.console.payloads.services import Check, CheckResult, Service, ServiceComponent
 from dashboards.console.payloads.status import Window
+from fivenines_core.wire.by_location import ByLocation
 
 COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}
-CHECKS_NAMED = 3
+LOCATION_COLUMNS_MAX = 4
+"""With more locations, a check's tiles wrap instead of forming a table."""
 TABLES_MAX = 8
 
 
@@ -24,19 +26,11 @@ class CheckRow:
     tiles: tuple[Tile, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class LocationRow:
-    """One location's probes. ``checks`` names the checks that failed there, if the service has several."""
-
-    name: str
-    good: int
-    bad: int
-    checks: str
-
-
 def check_locations(service: Service) -> list[str]:
-    """Return the locations that have probed any of the service's checks."""
-    return sorted({result.location for check in service.checks for result in check.results})
+    """Return the locations that are to run any of the service's checks, or have a current result of one."""
+    names = {name for check in service.checks for name in check.locations or ()}
+    results = (result for check in service.checks for result in check.results)
+    return sorted(names | {result.location for result in results if not names or result.state != "unknown"})
 
 
 def check_rows(service: Service, now: float) -> list[CheckRow]:
@@ -45,12 +39,20 @@ def check_rows(service: Service, now: float) -> list[CheckRow]:
     for check in sorted(service.checks, key=lambda check: all(result.state != "failing" for result in check.results)):
         results = {result.location: result for result in check.results}
         schedule = f"every {wording.seconds(check.interval_seconds)}, timeout {wording.seconds(check.timeout_seconds)}"
-        tiles = tuple(_check_tile(service, check, results.get(location), now) for location in locations)
+        tiles = tuple(_check_tile(service, check, location, results.get(location), now) for location in locations)
         rows.append(CheckRow(check.id, schedule, tiles))
     return rows
 
 
-def _check_tile(service: Service, check: Check, result: CheckResult | None, now: float) -> Tile:
+def worst_tiles_first(locations: list[str], row: CheckRow) -> list[tuple[str, Tile]]:
+    """Pair the locations that run a check with their tiles: failing ones first, then those without data."""
+    pairs = [(name, tile) for name, tile in zip(locations, row.tiles, strict=True) if tile.verdict != "unassigned"]
+    return sorted(pairs, key=lambda pair: ("breach", "unobserved", "ok").index(pair[1].verdict))
+
+
+def _check_tile(service: Service, check: Check, location: str, result: CheckResult | None, now: float) -> Tile:
+    if check.locations is not None and location not in check.locations and (not result or result.state == "unknown"):
+        return Tile("unassigned", "", "not run", "", "this location does not run the check")
     if result is None:
         return Tile("unobserved", MARKS["unobserved"], "no data", "", "no result from this location")
     title = f"latest result {wording.duration(now - (result.at or now))} ago"
@@ -63,19 +65,14 @@ def _check_tile(service: Service, check: Check, result: CheckResult | None, now:
     return Tile("ok", MARKS["ok"], "healthy", "" if median is None else wording.milliseconds(median), title)
 
 
-def location_rows(counts: Sequence[LocationCounts]) -> list[LocationRow]:
-    """Return each location's probes, those with the most failures first."""
-    by_location: dict[str, list[LocationCounts]] = defaultdict(list)
-    for entry in sorted(counts, key=lambda entry: -entry.bad):
-        by_location[entry.location].append(entry)
-    has_several, rows = len({entry.check for entry in counts}) > 1, []
-    for name, entries in by_location.items():
-        failed = [f"{entry.check}: {wording.whole(entry.bad)}" for entry in entries if entry.bad and has_several]
-        checks = ", ".join(failed[:CHECKS_NAMED] + ["…"] * (len(failed) > CHECKS_NAMED))
-        rows.append(
-            LocationRow(name, sum(entry.good for entry in entries), sum(entry.bad for entry in entries), checks)
-        )
-    return sorted(rows, key=lambda row: (-row.bad, row.name))
+def failed_checks(series: Series | None, location: str) -> str:
+    """Name the checks that failed from a location, worst first, if the service has several."""
+    counts = (series and series.locations) or []
+    failed = sorted(
+        (entry for entry in counts if entry.bad and entry.location == location), key=lambda entry: -entry.bad
+    )
+    has_several = len({entry.check for entry in counts}) > 1
+    return few([entry.check for entry in failed]) if failed and has_several else ""
 
 
 def tables(service: Service) -> tuple[list[str], dict[str, dict[str, Window]]]:
@@ -96,18 +93,18 @@ def part_label(service: Service, part: ServiceComponent) -> str:
     return label if part.vantage == "canary" else f"{label}, counted by {part.vantage}s"
 
 
-def explain_shortfall(service: Service, series: Series | None, span: str, zone: str, incidents: int | None) -> str:
+def explain_shortfall(service: Service, figures: ByLocation | None, span: str, zone: str, incidents: int | None) -> str:
     """Explain why a service that is healthy now is below its objective; "" for any other.
 
-    ``series`` covers the time that ``span`` names. ``incidents`` is the number of its incidents, if that is known.
+    ``figures`` cover the time that ``span`` names. ``incidents`` is the number of its incidents, if that is known.
     """
     if service.state != "ok" or not service.is_below_objective:
         return ""
     failures = wording.plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
-    locations = location_rows(series.locations or ()) if series else []
-    if 0 < len(failing := [row.name for row in locations if row.bad]) < len(locations):
-        sentences.append(f"In the last {span}, only {wording.listing(failing)} saw failures.")
+    locations = [row for row in figures.probing if row.availability is not None] if figures else []
+    if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
+        sentences.append(f"In the last {span}, only {few(failing)} saw failures.")
     if incidents == 0 and service.blips_total:
         sentences.append(
             f"There was no incident, only {wording.plural(service.blips_total, 'blip')} too short to page."

@@ -94,11 +94,7 @@ def times(factor: float | None) -> str:
 
 def milliseconds(value: float | None) -> str:
     """Format a latency: 4.2 ms, 11 ms, 1.3 s."""
-    if value is None:
-        return NOTHING
-    if value >= 1000:
-        return f"{value / 1000:.1f}{THIN}s"
-    return f"{value:.1f}{THIN}ms" if value < 10 else f"{value:.0f}{THIN}ms"
+    return NOTHING if value is None else formatting.latency(value).replace(" ", THIN)
 
 
 def duration(seconds: float | None) -> str:

@@ -17,6 +17,7 @@ import msgspec
 from cfa.config import CfaConfig
 from dashboards.console.banner import JUST_CLOSED_SECONDS
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -88,6 +89,11 @@ class AlarmEngineClient:
     def locations(self) -> Fleet:
         """Return ``GET /v1/locations``; raise :class:`RequestRejected` if the engine is a standby or too old."""
         return msgspec.convert(self._get("/v1/locations"), Fleet)
+
+    def by_location(self, service: str | None = None) -> ByLocation:
+        """Return ``GET /v1/by-location``: the last day's figures of one service, or of all, from each location."""
+        query = urllib.parse.urlencode({"service": service or ""})
+        return msgspec.convert(self._get(f"/v1/by-location?{query}"), ByLocation)
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
         """Return the deployment decision of ``GET /v1/gate``; raise :class:`RequestRejected` if the query is invalid."""

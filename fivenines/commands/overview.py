@@ -12,11 +12,14 @@ import msgspec
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from dashboards.console import jobs, wording
+from dashboards.console import jobs, locations, wording
 from dashboards.console.overview import page_countdown, page_rule, period
 from dashboards.console.payloads.services import Service
+from fivenines.commands.location_table import location_lines
 from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
 from fivenines_core.model.formatting import duration, local_time
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.fleet import Fleet
 
 ROWS = 23
 """A terminal has 24 rows, and the prompt needs one."""
@@ -24,6 +27,9 @@ MAX_INCIDENTS = 3
 MAX_WARNINGS = 4
 MAX_PENDING = 3
 MAX_BLIPS = 5
+MAX_LOCATIONS = 4
+MIN_SERVICES = 5
+"""The locations are left out of a screen that would have less room than this for services."""
 _STATES = {
     "failing": ("✖", "bold red"),
     "degraded": ("!", "yellow"),
@@ -33,30 +39,60 @@ _STATES = {
 }
 
 
-def render_overview(overview: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
-    """Render the overall state, problems of the monitoring itself, and the worst incidents and services.
+def render_overview(
+    overview: dict[str, Any],
+    width: int = 80,
+    *,
+    alone: bool = True,
+    fleet: Fleet | None = None,
+    figures: ByLocation | None = None,
+) -> RenderableType:
+    """Render the overall state, problems of the monitoring itself, and the worst incidents, services and locations.
 
     ``alone`` is False when other regions share the screen.
     """
-    warnings = [_line(text, "yellow") for text in _monitoring_warnings(overview["monitoring"])]
+    warnings = [
+        _line(text, "yellow") for text in (*_fleet_warnings(fleet), *_monitoring_warnings(overview["monitoring"]))
+    ]
     head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS], *_incident_lines(overview)]
     head += _pending_lines(overview["services"])[:MAX_PENDING]
     head += [_line("")] if alone else []
-    rows = overview["services"][: ROWS - len(head) - 2]
+    room, by_location = ROWS - len(head) - 2, render_locations(figures, MAX_LOCATIONS)
+    if room - len(by_location) < min(MIN_SERVICES, overview["total"]):
+        by_location = []
+    rows = overview["services"][: room - len(by_location)]
     name_width = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
     more = f"{overview['total'] - len(rows):,} more services. " if overview["total"] > len(rows) else ""
     foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
     lines = [_service_line(row, overview["at"], name_width) for row in rows]
-    return Group(*head, _heading(name_width, rows), *lines, *foot)
+    return Group(*head, _heading(name_width, rows), *lines, *by_location, *foot)
 
 
-def render_service_detail(row: dict[str, Any]) -> RenderableType:
+def render_locations(figures: ByLocation | None, limit: int | None = None) -> list[Text]:
+    """Render availability and latency by location below an empty line; nothing if there is only one location."""
+    lines = [_line(text, style) for text, style in location_lines(figures, limit)]
+    return [_line(""), *lines] if lines else []
+
+
+def _fleet_warnings(fleet: Fleet | None) -> list[str]:
+    sentences = locations.warnings(fleet) if fleet and locations.is_distributed(fleet) else []
+    return [f"{_plain(sentence)}: see fivenines locations" for sentence in sentences]
+
+
+def render_service_detail(row: dict[str, Any], figures: ByLocation | None = None) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
     name_width = max(7, len(row["name"]))
     incidents = _incident_lines(row | {"incidents_open": len(row["incidents"])})
     tables = [] if row.get("job_only") else [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
     head = [_heading(name_width, [row]), _service_line(row, row["at"], name_width), *_pending_lines([row])]
-    return Group(*head, *incidents, *_detail_lines(_parse(row), row.get("time_zone", "UTC")), _line(""), *tables)
+    return Group(
+        *head,
+        *incidents,
+        *_detail_lines(_parse(row), row.get("time_zone", "UTC")),
+        *render_locations(figures),
+        _line(""),
+        *tables,
+    )
 
 
 def _parse(row: dict[str, Any]) -> Service:

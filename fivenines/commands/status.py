@@ -5,8 +5,9 @@ import time
 from functools import partial
 from typing import Annotated
 
+import msgspec
 import typer
-from rich.console import Console, RenderableType
+from rich.console import Console, Group, RenderableType
 from rich.live import Live
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
@@ -19,10 +20,12 @@ from fivenines.commands.options import (
     load_region_configs,
     print_json,
 )
-from fivenines.commands.overview import render_overview, render_service_detail
+from fivenines.commands.overview import render_locations, render_overview, render_service_detail
 from fivenines.commands.region_status import render_regions
 from fivenines.commands.views import render_status
 from fivenines.config.regions import is_witness
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.fleet import Fleet
 
 
 def status(
@@ -56,7 +59,7 @@ def status(
     try:
         if as_json:
             body = client.service(service) if service else client.status()
-            print_json(body)
+            print_json(body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
             raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
         view, is_open = build_screen(console.width)
         if once or not console.is_terminal:
@@ -80,13 +83,27 @@ def render_screen(
     """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
-        return render_service_detail(row), bool(row["incidents"])
+        return render_service_detail(row, _by_location(client, service)), bool(row["incidents"])
     if not detail:
         with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
             overview = client.services()
-            return render_overview(overview, width), bool(overview["incidents_open"])
+            screen = render_overview(overview, width, fleet=_fleet(client), figures=_by_location(client))
+            return screen, bool(overview["incidents_open"])
     engine_status, incidents = client.status_and_incidents()
-    return render_status(engine_status, incidents), any(incident["state"] == "open" for incident in incidents)
+    screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client)))
+    return screen, any(incident["state"] == "open" for incident in incidents)
+
+
+def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLocation | None:
+    with contextlib.suppress(RequestRejected):  # an older alarm engine
+        return client.by_location(service)
+    return None
+
+
+def _fleet(client: AlarmEngineClient) -> Fleet | None:
+    with contextlib.suppress(RequestRejected):  # an older alarm engine
+        return client.locations()
+    return None
 
 
 def endpoints(

@@ -51,3 +51,10 @@ def join_names(names: Iterable[str]) -> str:
     """Join names as in ``az1, az2 and az3``."""
     *others, last = list(names) or ["nowhere"]
     return f"{', '.join(others)} and {last}" if others else last
+
+
+def latency(ms: float) -> str:
+    """Format a latency: 4.2 ms, 11 ms, 1.3 s."""
+    if ms >= 1000:
+        return f"{ms / 1000:.1f} s"
+    return f"{ms:.1f} ms" if ms < 10 else f"{ms:.0f} ms"

@@ -7,8 +7,9 @@ from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.api.services.detail import service_detail
 from cfa.engine.evaluator import Evaluator
 from cfa.messages.view import incident_view
+from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.service_points import Point
-from tests.dashboards import samples
+from tests.dashboards import sample_locations, samples
 
 
 def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dict:
@@ -43,7 +44,10 @@ def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dic
         services = {name: graph(name, starts) for name in query.getall("service")}
         return {"start": starts.start, "step": starts.step, "services": services}
 
+    fleet = tuple(sample_locations.healthy(name, evaluator.at, joined=False) for name in inventory.locations)
     return samples.state("well") | {
+        "fleet": Fleet(at=evaluator.at, locations=fleet),
+        "probes": {entry["location"]: (entry["good"], entry["bad"]) for entry in locations or ()},
         "status": samples.status(at=evaluator.at, time_zone=inventory.time_zone),
         "services": [detail(number) for number in board.order],
         "open": [view for view in views if view["state"] == "open"],

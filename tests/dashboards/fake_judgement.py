@@ -7,9 +7,10 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 from typing import Any
 
+import msgspec
 from aiohttp import web
 
-from tests.dashboards import sample_services, samples
+from tests.dashboards import sample_locations, sample_services, samples
 
 
 @dataclass
@@ -64,6 +65,10 @@ class Fake:
                 windows = {"5m": samples.window(60, 240), "1h": samples.window(3_360, 240), "1d": samples.window(0)}
                 parts = [{"scope": {"zone": "az1"}, "windows": windows}]
                 return web.json_response(status | {"windows": windows, "parts": parts} | rows[name])
+            case ["locations"]:
+                return web.json_response(msgspec.to_builtins(sample_locations.fleet_of(self.answers)))
+            case ["by-location"]:
+                return web.json_response(sample_locations.by_location(self.answers, query.get("service") or None))
             case ["history"]:
                 return web.json_response(self.answers.get("history", sample_services.history)(query, status["at"]))
             case ["maintenance" | "silences" as kind]:

@@ -3,7 +3,7 @@
 import pytest
 from playwright.async_api import expect
 
-from tests.dashboards import sample_services
+from tests.dashboards import sample_locations, sample_services, samples
 from tests.dashboards.browser import browser, violations
 from tests.dashboards.conftest import console
 
@@ -37,9 +37,9 @@ async def test_updates_keep_focus_and_typed_text() -> None:
 @pytest.mark.slow
 async def test_every_page_is_accessible_and_fits_a_phone() -> None:
     """Axe finds nothing, light and dark, also in a dialog and on a page that has lost its alarm engine."""
-    paths = ("/", "/services/shop", "/incidents", "/maintenance", "/reports", "/monitoring", "/scopes")
-    found = []
-    async with console(sample_services.bad_night()) as running, browser(expected_errors=1) as page:  # the 404
+    paths = ("/", "/services/shop", "/locations", "/incidents", "/maintenance", "/reports", "/monitoring", "/scopes")
+    found, answers = [], sample_services.bad_night() | {"fleet": sample_locations.troubled(samples.NOW)}
+    async with console(answers) as running, browser(expected_errors=1) as page:  # the 404
         for path in (*paths, "/services/none", f"/incidents/{sample_services.INCIDENT_ID}"):
             await page.goto(running.url + path)
             found += await violations(page)

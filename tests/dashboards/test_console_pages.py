@@ -48,7 +48,7 @@ async def test_few_services_are_shown_in_detail_with_graphs_that_fit() -> None:
     story.run(40)
     counts = [{"location": name, "check": "shop", "good": 40, "bad": 0} for name in story.locations]
     (home,) = await pages(answers_of(story.evaluator, counts), "/")
-    assert not missing(home, "All healthy", "Webshop München", "Payments team", "from az2", "az2 0 of 40 failed")
+    assert not missing(home, "All healthy", "Webshop München", "Payments team", "from az2", "az2 100 % 0 of 40")
     assert local_time(world.START, "Europe/Berlin")[:8] in text_of(home), "the time axis begins with the first probe"
     assert [text for text in ("Loading", "band unknown", "drill") if text in home] == []
     assert 'href="https://wiki.example/shop"' in home
@@ -108,7 +108,7 @@ async def test_a_healthy_service_below_its_objective_says_why() -> None:
     counts = [{"location": name, "check": "cache", "good": 58, "bad": 2 * (name == "az1")} for name in world.ZONES]
     (page,) = await pages(answers_of(story.evaluator, counts), "/services/cache")
     assert not missing(page, "because of 2 failed probes", "only az1 saw failures", "There was no incident")
-    assert not missing(page, "az1 2 of 60 failed", "Pages after", "0 in 30 days")
+    assert not missing(page, "az1 96.66 % 2 of 60", "Pages after", "0 in 30 days")
 
 
 async def test_a_check_shows_its_latest_result_from_each_location() -> None:

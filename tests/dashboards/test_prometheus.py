@@ -18,6 +18,7 @@ SERVICES = {"a.b": (0.9999996, 0.996), "a-b": (0.9993, -0.001), "a": (1, 1), "st
 
 def samples() -> dict[str, dict[int, float]]:
     gauges: dict[str, float] = {}
+    buckets: dict[str, dict[int, float]] = {}
     for engine, active in (('region="eu",instance="one"', 1), ('region="eu",instance="two"', 0)):
         gauges |= {f"cfa_active{{{engine}}}": active, f'cfa_incidents_open{{{engine},severity="ticket"}}': 1}
         for name, (availability, budget) in SERVICES.items():
@@ -25,7 +26,15 @@ def samples() -> dict[str, dict[int, float]]:
             gauges[f"cfa_service_state{{{labels}}}"] = q.OK if active else q.UNKNOWN
             gauges[f'cfa_service_availability_ratio{{{labels},window="30d"}}'] = availability
             gauges[f"cfa_service_full_budget_remaining_ratio{{{labels}}}"] = budget
-    series = {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
+        for location, state in (("az1", 0), ("az2", 3)):
+            gauges[f'cfa_location_state{{{engine},location="{location}"}}'] = state if active else 1
+    for zone, (within_10_ms, within_100_ms) in {"az1": (100, 100), "az2": (0, 100)}.items():
+        for bound, count in (("0.01", within_10_ms), ("0.1", within_100_ms), ("+Inf", within_100_ms)):
+            labels = f'region="eu",vantage="canary",recused="false",table="a-b",operation="check",zone="{zone}"'
+            buckets[f'canary_probe_duration_seconds_bucket{{{labels},le="{bound}"}}'] = {
+                at: count * i for i, at in enumerate(TIMES)
+            }
+    series = buckets | {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
     for metric, table, operation, bad in (
         ("canary_probe_attempts", "a.b", "check", 10),
         ("canary_probe_attempts", "a-b", "check", 20),
@@ -104,6 +113,16 @@ def test_a_standby_does_not_count(url: str) -> None:
     """A pair of engines shows each incident and each service once."""
     assert Reader(url, NOW).shown("region-now", "Open tickets") == [1]
     assert Reader(url, NOW).shown("services", "OK") == [4]
+
+
+def test_locations_come_from_the_active_engine_and_the_collector(url: str) -> None:
+    """No canary is scraped here. Once the engine's samples are old, no location counts as reporting."""
+    reader = Reader(url, NOW, "a-b")
+    assert [reader.shown("canary-fleet", f"Locations {state}") for state in ("reporting", "silent")] == [[1], [1]]
+    assert reader.shown("canary-fleet", "Locations, worst first") == [0, 3]
+    assert reader.shown("service", "Latency by location, median") == pytest.approx([0.005, 0.055])
+    assert Reader(url, NOW, "a.b").shown("service", "Latency by location, median") == []
+    assert Reader(url, NOW + 120).shown("canary-fleet", "Locations reporting") == []
 
 
 def test_the_first_page_is_drawn(url: str) -> None:

@@ -127,9 +127,7 @@ def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
 )  # fmt: skip
 def test_what_nobody_observed_is_never_green(good: int, bad: int, verdict: str) -> None:
     """A tile or window is green only with results and the verdict ok. A tile is also green with a few successes alone."""
-    cell = Cell(
-        zone="az1", endpoint="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad
-    )
+    cell = Cell(zone="az1", endpoint="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad)
     window = Window(good=good, bad=bad, verdict=verdict)
     green = good + bad > 0 and verdict == "ok"
     assert (matrix.build_tile(cell).verdict == "ok") == (
@@ -148,9 +146,7 @@ def test_an_unknown_cell_is_unobserved() -> None:
 def test_what_nobody_means_to_ask_is_not_unobserved() -> None:
     """A check has one line, and neither it nor the store's endpoints are missed where they have no place."""
     store = known("well").status.matrix  # type: ignore[union-attr]
-    shop = Cell(
-        zone="az1", endpoint="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0
-    )
+    shop = Cell(zone="az1", endpoint="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0)
     row = matrix.build_matrix([*store, shop]).rows[0]
     card = next(card for card in row.cards if card.endpoint == "shop")
     assert [(line.name, [tile.verdict for tile in line.tiles]) for line in card.lines] == [

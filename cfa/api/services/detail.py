@@ -73,6 +73,7 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, An
             "id": check.id,
             "interval_seconds": check.interval_seconds,
             "timeout_seconds": check.timeout_seconds,
+            "locations": list(evaluator.config.inventory.locations_of(check)),
             "results": [
                 {"location": location, "state": RESULTS[rank], "at": last_at}
                 for location, (rank, last_at) in sorted(latest[check.id].items())

@@ -42,11 +42,12 @@ class JourneyRun(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Check(msgspec.Struct, frozen=True, kw_only=True):
-    """One check of a service."""
+    """One check of a service. ``locations`` are those that are to run it, or None if the alarm engine does not say."""
 
     id: str
     interval_seconds: float = 0.0
     timeout_seconds: float = 0.0
+    locations: list[str] | None = None
     results: list[CheckResult] = []
     latest_run: JourneyRun | None = None
 

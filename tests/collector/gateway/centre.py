@@ -75,6 +75,6 @@ class Centre:
 
 async def until(condition):
     async with asyncio.timeout(60):
-        while not (result := condition()):  # noqa: ASYNC110
+        while not (result := condition()):
             await asyncio.sleep(0.01)
     return result

@@ -1,0 +1,113 @@
+"""Serve ``GET /v1/by-location`` from the collectors' ledgers, in bounded time however many services exist (shell).
+
+The ledgers are read in the background. A request waits for that only briefly, and otherwise gets the previous figures.
+"""
+
+import asyncio
+import ssl
+import time
+from collections import defaultdict
+from dataclasses import dataclass
+
+import numpy as np
+from aiohttp import web
+
+from cfa.api.ledger_points import read_points
+from cfa.api.parameters import parse_choice
+from cfa.api.service_routes import ServicesApi
+from cfa.api.services.history import step_starts
+from cfa.engine.engine import Engine
+from cfa.statistics.by_location import figures_by_location
+from cfa.statistics.windows import Counts
+from fivenines_core.io.responses import json_response
+from fivenines_core.model.location_counts import WIDTH
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.service_points import STORE
+
+RANGES = ("1h", "1d", "30d")
+DEFAULT_RANGE = "1d"
+WAIT_SECONDS = 0.5
+FRESH_SECONDS = 2.0
+IDLE_FACTOR = 20
+"""After a read, the next one waits this many times as long as it took, so that viewers use little of a collector."""
+FRESH_SECONDS_MAX = 60.0
+EXPIRY_SECONDS = 300.0
+READS_MAX = 4
+
+
+@dataclass(slots=True)
+class _Entry:
+    """The latest figures of one query, the read that is under way, and the monotonic time of the next."""
+
+    figures: ByLocation | None = None
+    read: asyncio.Task[None] | None = None
+    due_at: float = 0.0
+
+
+class ByLocationApi:
+    """The handler, with a cache for each service and range."""
+
+    def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
+        self._engine, self._services, self._tls = engine, services, tls
+        self._entries: dict[tuple[str | None, str], _Entry] = {}
+        self._read_limit = asyncio.Semaphore(READS_MAX)
+
+    async def get(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/by-location?service=NAME&range=1d``; without a name, for all services together."""
+        service = request.query.get("service") or None
+        if service and not self._services.board().find(names={service}):
+            raise web.HTTPNotFound(text=f"no service {service}")
+        return json_response(await self.figures(service, parse_choice(request, "range", RANGES) or DEFAULT_RANGE))
+
+    async def figures(self, service: str | None = None, range_name: str = DEFAULT_RANGE) -> ByLocation:
+        """Return the newest figures that are available within :data:`WAIT_SECONDS`."""
+        now = time.monotonic()
+        self._entries = {
+            key: entry for key, entry in self._entries.items() if entry.read or now < entry.due_at + EXPIRY_SECONDS
+        }
+        entry = self._entries.setdefault((service, range_name), _Entry())
+        if entry.read is None and now >= entry.due_at:
+            entry.read = asyncio.create_task(self._refresh(entry, service, range_name))
+            await asyncio.wait([entry.read], timeout=WAIT_SECONDS)
+        elif entry.read and entry.figures is None:
+            await asyncio.wait([entry.read], timeout=WAIT_SECONDS)
+        at = self._engine.now()
+        return entry.figures or ByLocation(
+            at=at, start=step_starts(range_name, at).start, range=range_name, service=service, loading=True
+        )
+
+    async def close(self) -> None:
+        """Cancel the reads that are under way."""
+        reads = [entry.read for entry in self._entries.values() if entry.read]
+        for read in reads:
+            read.cancel()
+        await asyncio.gather(*reads, return_exceptions=True)
+
+    async def _refresh(self, entry: _Entry, service: str | None, range_name: str) -> None:
+        began = time.monotonic()
+        try:
+            async with self._read_limit:
+                entry.figures = await self._read(service, range_name)
+        finally:
+            idle = min(FRESH_SECONDS_MAX, max(FRESH_SECONDS, IDLE_FACTOR * (time.monotonic() - began)))
+            entry.read, entry.due_at = None, time.monotonic() + idle
+
+    async def _read(self, service: str | None, range_name: str) -> ByLocation:
+        config, at = self._engine.config, self._engine.now()
+        starts = step_starts(range_name, at)
+        names = [STORE if service == self._services.catalogue.store else service] if service else []
+        missing: dict[str, str] = {}
+        counts: dict[str, Counts] = defaultdict(lambda: np.zeros(WIDTH, np.int64))
+        for point in await read_points(config, self._tls, "locations", names, starts, missing=missing):
+            counts[point.location] += point.counts
+        slow = config.objectives.slow.get(service or "")
+        rows = figures_by_location(counts, config.inventory, service, slow.limit_ms if slow else None)
+        return ByLocation(
+            at=at,
+            start=starts.start,
+            range=range_name,
+            service=service,
+            locations=rows if len(missing) < len(config.ledger_urls) else None,
+            ledgers_missing=tuple(map(without_secrets, missing)),
+        )
