@@ -17,15 +17,19 @@ COMPONENTS = ("collector", "gateway", "cfa")
 
 
 class Machine:
+    """A folder, and the processes that run in it."""
+
     def __init__(self, folder: Path, stack: ExitStack):
         folder.mkdir()
         self.folder, self.stack, self.processes = folder, stack, []
         self.ports = {component: free_port() for component in COMPONENTS}
 
     def url(self, component):
+        """Return a component's address."""
         return f"{'https' if component == 'gateway' else 'http'}://127.0.0.1:{self.ports[component]}"
 
     def configure(self, pair, token, **settings):
+        """Write the file of one of the two machines in ``pair``."""
         other = next(machine for machine in pair if machine is not self)
         settings["collector"] = {"port": self.ports["collector"], "token_file": token}
         settings["gateway"] = {"listen": f"127.0.0.1:{self.ports['gateway']}", "peer": other.url("gateway")}
@@ -39,6 +43,7 @@ class Machine:
         (self.folder / "fivenines.yaml").write_text(yaml.safe_dump(settings))
 
     def spawn(self, *words):
+        """Start a command that runs until the test ends."""
         with (self.folder / f"{words[0]}.log").open("a") as log:
             process = self.stack.enter_context(
                 subprocess.Popen([FIVENINES, *words], cwd=self.folder, stdout=log, stderr=log)
@@ -48,19 +53,23 @@ class Machine:
         return process
 
     def start(self):
+        """Start the components of a centre."""
         for component in COMPONENTS:
             self.spawn(component, "run")
 
     def crash(self):
+        """Kill all processes."""
         for process in self.processes:
             process.kill()
             process.wait()
 
     def run(self, *words):
+        """Return a command's JSON output."""
         command = [FIVENINES, *words, "--json"]
         return json.loads(subprocess.run(command, cwd=self.folder, stdout=subprocess.PIPE, check=False).stdout)
 
     def states(self):
+        """Return the state of each location."""
         return {row["name"]: row["state"] for row in self.run("locations")["locations"]}
 
 

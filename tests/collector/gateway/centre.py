@@ -19,6 +19,8 @@ from tests.ports import free_port
 
 
 class Centre:
+    """A gateway's settings, folder and assignments."""
+
     def __init__(self, state_dir: Path, collector_url: str, token_file=None, port=None, **settings):
         self.port = port or free_port()
         self.config = GatewayConfig(listen=f"127.0.0.1:{self.port}", **settings)
@@ -34,14 +36,17 @@ class Centre:
         return secret
 
     def remove(self, name):
+        """Revoke a location."""
         self.folder.update_registry(lambda registry: registry.without(name, time.time()))
 
     def assign(self, name, *checks):
+        """Publish a location's checks."""
         assignment = Assignment(location=name, digest="+".join(("digest", *checks)), settings={"checks": checks})
         self.board.publish({**self.board.workloads, name: Workload(assignment, frozenset(checks))}, ("local",))
 
     @contextlib.asynccontextmanager
     async def running(self):
+        """Run the gateway during the block."""
         ready = asyncio.Event()
         task = asyncio.create_task(process.run(self.config, self.state_dir, self.collector, self.board, ready))
         task.add_done_callback(lambda _: ready.set())
@@ -57,14 +62,17 @@ class Centre:
                 await task
 
     async def request(self, method, path, secret, **options):
+        """Return the status and JSON of a response."""
         headers = {"Authorization": f"Bearer {secret}"} if secret else {}
         async with self.session.request(method, self.url + path, headers=headers, ssl=False, **options) as response:
             return response.status, await response.json()
 
     async def get(self, path, secret, **params):
+        """Send a GET with these query parameters."""
         return await self.request("GET", path, secret, params=params)
 
     async def post(self, batch, secret):
+        """Send a batch."""
         body = batch if isinstance(batch, bytes) else codec.encode(batch)
         return await self.request("POST", "/v1/batches", secret, data=body)
 
