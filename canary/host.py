@@ -142,6 +142,7 @@ class CanaryHost:
             recorder=self._recorder,
             quarantine=Quarantine(config.extra_probes_per_second),
             close_watch=CloseWatch(config.close_probes_per_second),
+            selfcheck=self.selfcheck,
         )
         self.tables = TableWorker(components)
         return self.tables

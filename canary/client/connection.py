@@ -11,7 +11,7 @@ from time import monotonic
 from typing import cast
 
 from canary.client.expiry import Chain
-from canary.client.response import MalformedHttp, Response, ResponseParser
+from canary.client.response import MAX_BODY_BYTES, MalformedHttp, Response, ResponseParser
 from canary.config.names import is_address
 
 OPEN_BODY_POLL_SECONDS = 0.1
@@ -40,6 +40,7 @@ class HttpConnection(asyncio.Protocol):
         "_transport",
         "chain",
         "idle_since",
+        "max_body_bytes",
         "opened_at",
         "usable",
     )
@@ -56,6 +57,7 @@ class HttpConnection(asyncio.Protocol):
         """The certificates of a check's connection."""
         self.opened_at = monotonic()
         self.idle_since = 0.0
+        self.max_body_bytes = MAX_BODY_BYTES
 
     @property
     def ssl_object(self) -> ssl.SSLObject | None:
@@ -69,7 +71,7 @@ class HttpConnection(asyncio.Protocol):
 
     def send(self, request: bytes, on_result: ResponseCallback) -> None:
         """Send one request, and call ``on_result`` once with its result. Raises ConnectionLost if it cannot be sent."""
-        self._parser = ResponseParser(request.startswith(b"HEAD "))
+        self._parser = ResponseParser(request.startswith(b"HEAD "), self.max_body_bytes)
         if self._transport is None or not self.usable:
             raise ConnectionLost("closed")
         self._callback = on_result

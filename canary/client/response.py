@@ -41,9 +41,20 @@ class Response(msgspec.Struct, gc=False):
 class ResponseParser:
     """Parses the response to one request. ``keep_alive`` becomes True if the connection can carry another request."""
 
-    __slots__ = ("_body", "_chunks", "_head", "_header_bytes", "_is_head_request", "_length", "_pending", "keep_alive")
+    __slots__ = (
+        "_body",
+        "_chunks",
+        "_head",
+        "_header_bytes",
+        "_is_head_request",
+        "_length",
+        "_max_body_bytes",
+        "_pending",
+        "keep_alive",
+    )
 
-    def __init__(self, is_head_request: bool) -> None:
+    def __init__(self, is_head_request: bool, max_body_bytes: int = MAX_BODY_BYTES) -> None:
+        self._max_body_bytes = max_body_bytes
         self._is_head_request = is_head_request
         self._pending = b""
         self._header_bytes = 0
@@ -74,7 +85,7 @@ class ResponseParser:
         else:
             body += data
             surplus = len(body) - length if length is not None and len(body) >= length else None
-        if surplus is None and len(body) <= MAX_BODY_BYTES:
+        if surplus is None and len(body) <= self._max_body_bytes:
             return None
         self.keep_alive &= surplus == 0
         response.body = bytes(body[:length])

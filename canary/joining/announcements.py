@@ -1,4 +1,4 @@
-"""The lines that a joined canary prints when its checks or its clock change (pure)."""
+"""The lines that a joined canary prints when its checks or its clock change (shell)."""
 
 from collections.abc import Sequence
 

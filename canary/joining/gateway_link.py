@@ -32,6 +32,7 @@ ADDRESS_SECONDS = 2.0
 RESPONSE_SECONDS = 4.0
 """A response must begin this soon after the wait, or the connection is taken for dead."""
 DOWNLOAD_SECONDS = 60.0
+MAX_ASSIGNMENT_BYTES = 64 * 1024 * 1024
 _LISTEN_HINT = "use the address that `fivenines up --listen` printed on the centre"
 
 
@@ -91,6 +92,7 @@ class GatewayLink:
         if self._connection is None or not self._connection.usable or self.pin is None:
             self.close()
             self._connection = await self.dial()
+            self._connection.max_body_bytes = MAX_ASSIGNMENT_BYTES
         request = f"GET {self._path}?digest={quote(digest, safe='')}&wait={wait_seconds:g} HTTP/1.1\r\n{self._headers}"
         began = monotonic()
         try:

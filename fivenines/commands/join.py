@@ -8,11 +8,11 @@ from typing import Annotated
 import typer
 
 from canary.config.names import host_and_port
+from canary.joined_process import permissions_of
 from canary.joining.addresses import centre_url
 from canary.joining.centre import Centre
 from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membership
 from canary.joining.gateway_link import Unreachable
-from canary.joining.joined_canary import permissions_of
 from fivenines.commands.command_table import DEFAULT_STATE_DIR
 from fivenines.commands.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
 from fivenines.commands.output import fail

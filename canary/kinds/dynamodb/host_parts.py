@@ -16,6 +16,7 @@ from canary.kinds.dynamodb.store import ProbedTable
 from canary.reporting.recorder import Recorder
 from canary.schedule.extra_probes import CloseWatch, Quarantine
 from canary.schedule.plan import Host
+from canary.self_check.selfcheck import SelfCheckRunner
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +29,7 @@ class HostComponents:
     * ``recorder``: counts each probe result.
     * ``quarantine``: schedules repeats of the table probes that failed on this host.
     * ``close_watch``: schedules frequent table probes for about a minute after a failure in any zone.
+    * ``selfcheck``: tests this host's own network and clock, to decide if its results can be trusted.
     """
 
     config: CanaryConfig
@@ -42,3 +44,4 @@ class HostComponents:
     recorder: Recorder
     quarantine: Quarantine
     close_watch: CloseWatch
+    selfcheck: SelfCheckRunner

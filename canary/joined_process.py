@@ -9,12 +9,12 @@ from time import monotonic
 
 from prometheus_client import CollectorRegistry
 
+from canary.joined_host import JoinedHost
 from canary.joining.announcements import describe_change, describe_clock
 from canary.joining.centre import Centre
 from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membership, Status
 from canary.joining.health_port import HealthPort
 from canary.joining.permissions import Permissions
-from canary.joining.probing import Probing
 from canary.joining.settings import AppliedAssignment, apply_assignment
 from canary.reporting.metrics import Metrics
 from canary.schedule.plan import Host
@@ -34,8 +34,7 @@ def permissions_of(membership: Membership, folder: JoinedFolder) -> Permissions:
         commands=membership.commands,
         python_modules=membership.python_modules,
         any_command=membership.any_command,
-        # /proc shows this process's arguments and first environment, either of which may hold the token.
-        private_paths=(folder.path, *token_files, Path("/proc")),
+        private_paths=(folder.path, *token_files),
     )
 
 
@@ -50,7 +49,7 @@ class JoinedCanary:
         self._saved = folder.last_contact()
         self._centre = Centre(membership, self._saved, environ, say)
         self._metrics = Metrics(CollectorRegistry())
-        self._probing: Probing | None = None
+        self._probing: JoinedHost | None = None
         self._digest: str | None = None
         self._retry_at = math.inf
         self._status = Status()
@@ -115,7 +114,7 @@ class JoinedCanary:
 
     async def _start(self, applied: AppliedAssignment, location: str, group: asyncio.TaskGroup) -> None:
         host = Host(self._folder.host_name(location), location, 0, is_joined=True)
-        self._probing = Probing(applied, host, self._centre, self._folder.spool, self._metrics)
+        self._probing = JoinedHost(applied, host, self._centre, self._folder.spool, self._metrics)
         group.create_task(self._probing.run())
         await asyncio.sleep(0)
         self._say(f"location {location} of {self._membership.url}, as host {host.name}")

@@ -24,7 +24,7 @@ SPOOL_BYTES = 256 * 1024 * 1024
 """Enough for five minutes of a thousand checks that all fail every two seconds."""
 
 
-class Probing:
+class JoinedHost:
     """The running checks of a joined canary. Raises ``OSError`` if the spool's folder is unusable."""
 
     def __init__(self, applied: AppliedAssignment, host: Host, centre: Centre, spool: Path, metrics: Metrics) -> None:
