@@ -116,10 +116,8 @@ class Config(Watched):
     def with_inventory(self) -> Self:
         """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
         inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations)
-        shares, locations = (
-            self.shares(inventory),
-            inventory.locations or (self.canary.zones if inventory.endpoints else ()),
-        )
+        shares = self.shares(inventory)
+        locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         update = {"inventory": replace(inventory, digests={name: shares.digest(name) for name in locations})}
         sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
         return self.model_copy(update=sections)

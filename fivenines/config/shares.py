@@ -117,7 +117,8 @@ class Shares:
 def _group(canary: CanaryConfig, name: str, unfilled: dict[str, Any], state_dir: Path) -> dict[str, Any]:
     """Return the part of a group of settings, without the files that ``up`` made for the bundled store."""
     keys = set(SETTING_GROUPS[name]) - set(unfilled["written"]["values"] if unfilled else ())
-    keys -= {key for key in keys if isinstance(path := getattr(canary, key), Path) and path.is_relative_to(state_dir)}
+    generated = (state_dir / "secrets", state_dir / "certificates")
+    keys -= {key for key in keys if isinstance(path := getattr(canary, key), Path) and path.parent in generated}
     routers = tuple(hop for hop in canary.path_hops if hop.router != hop.address)  # the others are in Share.zones
     settings = canary.model_copy(update={"path_hops": routers}).model_dump(
         mode="json", include=keys, exclude_defaults=True

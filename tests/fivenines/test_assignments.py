@@ -13,12 +13,13 @@ from canary.config.share import SETTING_GROUPS
 from canary.joining.permissions import Permissions
 from canary.joining.settings import apply_assignment
 from canary.schedule.check_retries import retry_settings
+from cluster.config.topology import build
 from fivenines.config import load, parse
 from fivenines.config.assignments import assignment_for
 from fivenines.config.check_names import check_settings, keep_check_names
 from fivenines.config.origin import Purpose
 from fivenines.embedded.resolved import RESOLVED, save
-from fivenines.embedded.wiring import resolve_monitoring
+from fivenines.embedded.wiring import resolve, resolve_monitoring
 from fivenines_core.wire.assignment import Assignment
 
 
@@ -229,6 +230,15 @@ services:
     }
     assert "PROXY" in result.unusable[0].detail
     assert "private" not in str(result.unusable)
+
+
+def test_the_bundled_store_and_its_key_stay_at_the_centre(tmp_path):
+    own = "canary: {endpoints: [{name: mine, host: store.example}]}"
+    for text, endpoints in (("", []), (own, ["mine"])):
+        config = centre(text)
+        resolved = resolve(config, build(config.cluster, single=True), tmp_path)
+        assert [endpoint.name for endpoint in applied(resolved).config.endpoints] == endpoints
+        assert str(tmp_path) not in sent(resolved)
 
 
 def test_an_older_canary_runs_the_checks_that_it_knows():

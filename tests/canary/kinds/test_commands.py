@@ -75,6 +75,11 @@ def read_children(task):
     return []
 
 
+def test_a_command_does_not_get_the_canary_s_token(monkeypatch):
+    monkeypatch.setenv("FIVENINES_TOKEN", "private")
+    assert reasons_in("""services: {job: {run: 'test -z "$FIVENINES_TOKEN"'}}""") == ["ok"]
+
+
 def test_the_example_passes_and_fails(monkeypatch):
     script("bin/npx", 'test "$3 $SHOP_PASSWORD ${PWD##*/} $FIVENINES_CHECK" = "checkout.spec.ts s3same e2e checkout"')
     monkeypatch.setenv("PATH", f"{Path('bin').absolute()}:{os.environ['PATH']}")
