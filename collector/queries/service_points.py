@@ -83,15 +83,22 @@ class ServicePoints:
             return await asyncio.to_thread(sum_tables, hours)
         cached = self._cache.pop((kind, start, end), None)
         if cached is None or revision is None or cached[0] != revision:
-            totals = await self._reader.totals("locations" if kind == _ALL_LOCATIONS else kind, start, end)
-            cached = revision, await asyncio.to_thread(self._pack_sums, kind, totals)
+            cached = revision, await asyncio.to_thread(_compress_sum, await self._read_chunks(kind, start, end))
         self._cache[kind, start, end] = cached
         if len(self._cache) > CACHED_STEPS_MAX:
             del self._cache[next(iter(self._cache))]
         return np.frombuffer(zlib.decompress(cached[1]), np.int64).reshape(2 + _WIDTHS[kind], -1)
 
-    def _pack_sums(self, kind: str, totals: Totals) -> bytes:
-        """Sum ``totals`` by line and source, and compress the result for the cache."""
+    async def _read_chunks(self, kind: str, start: int, end: int) -> list[Ints]:
+        """Return a step's sums in pieces. Six hours of 30 locations with 1,000 services would take 400 MB at once."""
+        ledger_kind = "locations" if kind == _ALL_LOCATIONS else kind
+        seconds, chunks = HOUR if ledger_kind == "locations" else end - start, []
+        for at in range(start, end, seconds):
+            totals = await self._reader.totals(ledger_kind, at, min(at + seconds, end))
+            chunks.append(await asyncio.to_thread(self._sum_by_line, kind, totals))
+        return chunks
+
+    def _sum_by_line(self, kind: str, totals: Totals) -> Ints:
         lines_and_sources = (
             np.array([self._get_line_and_source(kind, key) for key in totals.keys], np.int64)
             .reshape(-1, 2)[totals.key]
@@ -102,7 +109,7 @@ class ServicePoints:
         else:
             counts = totals.counts if kind == "latency" else GOOD_AND_BAD @ totals.counts
         rows = np.concatenate([lines_and_sources, counts])
-        return zlib.compress(sum_tables([rows[:, lines_and_sources[0] >= 0]]).tobytes(), 1)
+        return sum_tables([rows[:, lines_and_sources[0] >= 0]])
 
     def _get_line_and_source(self, kind: str, key: TotalKey) -> tuple[int, int]:
         """Return the key's line number and source index; both are -1 for counts that no graph shows."""
@@ -111,6 +118,10 @@ class ServicePoints:
         if (line := _line_of(kind, key)) is None:
             return -1, -1
         return self._line_numbers.setdefault(line, len(self._line_numbers)), SOURCES.index((key.vantage, key.level))
+
+
+def _compress_sum(chunks: list[Ints]) -> bytes:
+    return zlib.compress(sum_tables(chunks).tobytes(), 1)
 
 
 def _line_of(kind: str, key: TotalKey) -> tuple[str, str] | None:

@@ -28,6 +28,7 @@ from fivenines_core.model.formatting import budget_percent, duration, local_time
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
 """Display order of the operations; only those that are probed are shown."""
+LOCATION_COLUMNS_MAX = 5
 
 _VERDICTS = {
     "ok": ("●", "green"),
@@ -125,14 +126,21 @@ def render_matrix(status: dict[str, Any]) -> list[Table]:
 
 
 def _checks_table(probed: list[dict[str, Any]]) -> Table:
-    """Render one row per check and one column per zone; each check has only one connection type."""
+    """Render one row per check and one column per location, or with many locations a list of them that wraps."""
     cells = {(cell["endpoint"], cell["zone"]): cell for cell in probed}
     zones = sorted({zone for _, zone in cells})
     table = _new_table("Checks, last 60 s: median ms or availability")
     table.add_column("check")
+    names = sorted({name for name, _ in cells})
+    if len(zones) > LOCATION_COLUMNS_MAX:
+        table.add_column("locations")
+        for name in names:
+            own = (Text(f"{zone}:") + _format_cell(cells[name, zone]) for zone in zones if (name, zone) in cells)
+            table.add_row(Text(name), Text("  ").join(own))
+        return table
     for zone in zones:
         table.add_column(zone, justify="right")
-    for name in sorted({name for name, _ in cells}):
+    for name in names:
         table.add_row(Text(name), *(_format_cell(cells.get((name, zone))) for zone in zones))
     return table
 

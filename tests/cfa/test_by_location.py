@@ -101,6 +101,8 @@ async def test_every_surface_shows_the_same_figures(tmp_path, monkeypatch):
         config = config_for(tmp_path, a.base, more_ledgers=(b.base,), services={"shop": 60, "mail": 60})
         async with engine(config.model_copy(update={"inventory": inventory()})) as config:
             shop = (await get(config, "/v1/by-location?service=shop"))[1]["locations"]
+            for span in ("1h", "30d"):
+                assert (await get(config, f"/v1/by-location?service=shop&range={span}"))[1]["locations"] == shop
             assert (await get(config, "/v1/by-location?service=none"))[0] == 404
             assert (await get(config, "/v1/by-location?range=1y"))[0] == 400
             screens = [await asyncio.to_thread(printed, config, name) for name in ("shop", "mail", None)]

@@ -6,6 +6,7 @@ import msgspec
 from rich.console import Console
 
 from fivenines.commands.overview import render_overview
+from fivenines.commands.views import render_matrix
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from tests.cfa.checks.story import Story
@@ -71,3 +72,11 @@ def test_thirty_locations_fit_the_terminal() -> None:
     text = terminal.file.getvalue()
     assert len(text.splitlines()) <= 23
     assert all(part in text for part in ("Location singapore is silent", "99.7632 %", "no data", "27 more locations"))
+
+
+def test_a_check_names_each_of_thirty_locations_in_the_terminal() -> None:
+    story = Story({"shop": {}}, locations=tuple(f"edge-{number:02}" for number in range(30)))
+    story.run(3)
+    terminal = Console(file=io.StringIO(), width=80)
+    terminal.print(*render_matrix(answers_of(story.evaluator)["services"][0]))
+    assert all(f"{name}:" in terminal.file.getvalue() for name in story.locations)
