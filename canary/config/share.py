@@ -7,7 +7,7 @@ from typing import Any, Self
 
 import msgspec
 
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 GENERAL_SETTINGS = (
     "cadence_seconds", "deadline_seconds", "resolver", "domain_resolvers", "path_hops", "extra_probes_per_second",
@@ -81,8 +81,8 @@ class Share(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 def withheld_message(setting: str) -> str:
     """Return the cause and the remedy for a check whose ``setting`` holds a credential."""
     return (
-        f"{setting} holds a secret that is written in the file, and secrets are never sent to a joined location; "
-        "write ${NAME} and set that variable on the canary, or name a file there"
+        f"{setting} holds a secret that is written in the file, so the check is not sent to joined locations; "
+        "write ${NAME} in its place, and set that variable on their canaries"
     )
 
 

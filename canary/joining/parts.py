@@ -14,21 +14,19 @@ from canary.config.share import Part, Written, withheld_message
 from canary.config.tables import endpoint_address
 from canary.joining.permissions import NotAllowed
 from canary.kinds.kind import Kind
-from canary.kinds.registry import AnyCheck
+from canary.kinds.registry import KINDS, AnyCheck
 from canary.kinds.short_checks import ShortCheck, expand_check, inheritable_settings
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import REFERENCE, fill_variables
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_values import shape_of, values_of
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.masking import register_secrets, without_secrets
 from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_DETAIL_CHARS = 300
-_CHECK: TypeAdapter[Kind] = TypeAdapter(AnyCheck)
 _ADDRESS: TypeAdapter[str] = TypeAdapter(Address)
 _WRITTEN_CHECK = ShortCheck | AnyCheck
-_UNKNOWN = ("extra_forbidden", "union_tag_invalid")
 
 
 class Unusable(Exception):
@@ -59,11 +57,13 @@ class PartReader:
         part = self._decode()
         settings = expand_check(self._fill(part.written, _WRITTEN_CHECK)) if part.written else {}
         settings |= part.settings | {"name": name, "from": None}
-        check = _CHECK.validate_json(json.dumps(settings))
+        if (kind := KINDS.get(settings["kind"])) is None:
+            raise too_old(f"the kind of check {settings['kind']}")
+        check = kind.model_validate_json(json.dumps(settings))
         if part.inherited is None:
             return check
         inherited = self._inherit(part.inherited, inheritable_settings(check), _WRITTEN_CHECK)
-        return _CHECK.validate_json(json.dumps(check.model_dump(mode="json") | inherited))
+        return kind.model_validate_json(json.dumps(check.model_dump(mode="json") | inherited))
 
     def endpoint(self, name: str) -> EndpointConfig:
         """Return the part as a DynamoDB endpoint."""
@@ -98,11 +98,9 @@ class PartReader:
     def _invalid(self, error: ValidationError) -> Unusable:
         """Classify an error. Final settings were valid at the centre, so only another version can refuse them."""
         problems = error.errors()
-        problem = next((problem for problem in problems if problem["type"] in _UNKNOWN), problems[0])
+        problem = next((problem for problem in problems if problem["type"] == "extra_forbidden"), problems[0])
         key = ".".join(map(str, problem["loc"]))
-        if problem["type"] == "union_tag_invalid":
-            return too_old(f"the kind of check {problem['ctx']['tag']}")
-        if problem["type"] in _UNKNOWN or not self._is_written:
+        if problem["type"] == "extra_forbidden" or not self._is_written:
             return too_old(f"the setting {key} as it is written")
         return Unusable("cannot_prepare", f"{key}: {problem['msg'].removeprefix('Value error, ')}; check its variables")
 

@@ -108,7 +108,7 @@ class Permissions:
         form = "cd FOLDER && " * bool(check.cwd) + "".join(f"{name}=VALUE " for name in check.env) + "COMMAND"
         raise NotAllowed(
             f"this location may not run this {check.request_summary} command; join with --allow-command '{form}', "
-            "where COMMAND is the check's run with all its arguments"
+            "with the program and all its arguments in place of COMMAND"
         )
 
     def _allows_function(self, probe: str) -> bool:

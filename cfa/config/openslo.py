@@ -15,7 +15,8 @@ from dataclasses import dataclass
 from cfa.config.slow import SlowObjective, check_latency_limit
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.quantities import parse_ratio
-from fivenines_core.io.yaml_tree import Node, parse_documents
+from fivenines_core.io.yaml_node import Node
+from fivenines_core.io.yaml_tree import parse_documents
 
 TABLE_LABEL = "fivenines/table"
 MEASURES_LABEL = "fivenines/measures"

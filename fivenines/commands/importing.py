@@ -18,7 +18,7 @@ from fivenines.importing.plan import plan_additions
 from fivenines.importing.report import report_json, report_lines
 from fivenines.importing.sources import read_sources
 from fivenines.importing.texts import VARIABLE, scalars
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.plain_text import one_line
 
 _WITHOUT_VARIABLES = Purpose(needs=())

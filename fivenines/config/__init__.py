@@ -36,7 +36,7 @@ from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list
-from fivenines_core.io.yaml_tree import KeyPath
+from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import shape_of, with_units
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of

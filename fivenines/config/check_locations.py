@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from canary.kinds.short_checks import CHECK_KEYS
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 
 def check_locations(tree: Node) -> list[KeyPath]:

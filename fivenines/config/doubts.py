@@ -7,7 +7,7 @@ from canary.web.shorthand import is_quoted_status
 from cfa.config import CfaConfig
 from fivenines_core.io.validation_errors import locate, written_key
 from fivenines_core.io.variables import is_literal
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 MAX_BARE_TIMEOUT_SECONDS = 120
 _TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")

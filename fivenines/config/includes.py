@@ -12,7 +12,8 @@ from pathlib import Path
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.variables import fill_variables
-from fivenines_core.io.yaml_tree import KeyPath, Node, parse_document
+from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import expand_home
 
 EXTENSION_PREFIX = "x-"

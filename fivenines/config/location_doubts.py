@@ -8,7 +8,7 @@ from canary.config.share import withheld_message
 from cfa.config import CfaConfig
 from fivenines.config.check_locations import node_at
 from fivenines_core.io.validation_errors import locate
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory, MonitoredService
 
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.masking import Secret
 
 

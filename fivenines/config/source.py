@@ -14,7 +14,7 @@ from fivenines.config.variable_needs import is_needed, probed_elsewhere, stand_i
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import Use, fill_variables
-from fivenines_core.io.yaml_tree import KeyPath
+from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import SchemaShape, expand_home, values_of
 from fivenines_core.model.masking import register_secrets, without_secrets
 

@@ -17,7 +17,7 @@ from canary.config.share import SETTING_GROUPS, Part, Written
 from canary.kinds.short_checks import SHARED_OPTIONS
 from fivenines.config.check_locations import check_locations, child, endpoint_locations, node_at
 from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 _DEPENDS_ON_MACHINE = re.compile(r"\$\{|^~[\w.-]*(/|$)")
 _DECIDED_BY_CENTRE = ("name", "service", "from")

@@ -11,7 +11,7 @@ from typing import Any
 from canary.kinds.registry import KINDS
 from canary.kinds.short_checks import TARGET_KEYS, UNNAMED, expand_check
 from fivenines_core.io.variables import REFERENCE
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_values import SchemaShape, values_of
 
 

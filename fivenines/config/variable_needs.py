@@ -12,7 +12,7 @@ from canary.kinds.registry import KINDS
 from fivenines.config.check_locations import check_locations, endpoint_locations, node_at, written_in
 from fivenines.config.services import OWN_LOCATION
 from fivenines_core.io.variables import FREE_KEYS
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 COMMANDS = "commands"
 """Stands for ``status`` and the other commands that neither probe nor notify."""

@@ -21,7 +21,7 @@ from fivenines.config.variable_needs import is_stand_in
 from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
 from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.io.validation_errors import locate
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
 

@@ -13,7 +13,7 @@ from fivenines.importing.model import Destination, Entry, Findings
 from fivenines.importing.prometheus_jobs import Target, find_targets, is_other_exporter
 from fivenines.importing.prometheus_rules import Rule, apply_rules, read_rules
 from fivenines.importing.texts import duration_text, service_name
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.masking import without_secrets
 
 TIMEOUT_OFFSET_SECONDS = 0.5

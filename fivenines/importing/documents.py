@@ -10,7 +10,8 @@ from typing import Protocol
 from fivenines.importing.texts import VARIABLE
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.quantities import parse_duration
-from fivenines_core.io.yaml_tree import Node, parse_documents
+from fivenines_core.io.yaml_node import Node
+from fivenines_core.io.yaml_tree import parse_documents
 
 SOURCE_KEYS = re.compile(r"""(?m)^[ \t{-]*["']?(endpoints|conditions|maintenance|external-endpoints|suites|alerting|sites|modules|job_name|alert|targets)["']?:|^kind: (ConfigMap|ScrapeConfig|PodMonitor)""")  # fmt: skip
 """Matches text that may configure one of the tools, even if it is not valid YAML."""

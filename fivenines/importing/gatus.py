@@ -11,7 +11,7 @@ from fivenines.importing.gatus_endpoint import translate_endpoint
 from fivenines.importing.model import Destination, Entry, Findings, Settings
 from fivenines.importing.requests import secret_setting
 from fivenines.importing.texts import duration_text, service_name
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 
 ENDPOINT_INTERVAL_SECONDS = 60.0
 SUITE_INTERVAL_SECONDS = 600.0

@@ -9,7 +9,7 @@ from fivenines.importing.documents import Section, children, origin
 from fivenines.importing.model import Destination, Entry, Settings
 from fivenines.importing.requests import secret_setting
 from fivenines.importing.texts import VARIABLE, duration_text, has_variable
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.masking import SECRET_NAME
 
 DEFAULT_FAILURES = 3

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 
 from fivenines.importing.documents import Files, Section, children, has_key, origin, parse_source
 from fivenines.importing.relabeling import Labels, relabel
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 
 DEFAULT_MODULE = "http_2xx"
 DEFAULT_INTERVAL_SECONDS = 60.0

@@ -12,7 +12,7 @@ from fivenines.importing.model import Entry
 from fivenines.importing.patterns import from_go
 from fivenines.importing.relabeling import Labels
 from fivenines.importing.texts import certificate_days, duration_text
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 
 Meaning = Literal["down", "up", "certificate", "slow"]
 _SELECTOR = re.compile(r"""\{((?:[^{}"']|"(?:\\.|[^"\\])*"|'[^']*')*)\}""")

@@ -7,7 +7,7 @@ from fivenines.importing.documents import SOURCE_KEYS, Files, children, has_key,
 from fivenines.importing.gatus import import_gatus
 from fivenines.importing.model import Findings
 from fivenines.importing.upptime import import_upptime
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 
 
 def read_sources(named: Sequence[str], found: Sequence[str], files: Files, environ: Mapping[str, str]) -> Findings:

@@ -9,7 +9,7 @@ from fivenines.importing.documents import Section, children, has_key, map_texts,
 from fivenines.importing.model import Entry, Findings, Settings
 from fivenines.importing.requests import CERTIFICATE_NOTE, bracketed, http_request, reconcile_redirects, with_scheme
 from fivenines.importing.texts import duration_text, service_name, status_setting
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 
 DEFAULT_SCHEDULE = "*/5 * * * *"
 DEFAULT_STATUSES = (*range(200, 209), 226, *range(300, 309))

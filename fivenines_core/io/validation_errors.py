@@ -6,7 +6,7 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import SchemaShape
 from fivenines_core.model.masking import MIN_EMBEDDED_CHARS, without_secrets
 

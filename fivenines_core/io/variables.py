@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import quote
 
-from fivenines_core.io.yaml_tree import KeyPath, Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 REFERENCE = re.compile(r"\$\$\{|\$\{(?P<name>[A-Za-z_]\w*)(?::-(?P<default>[^{}]*))?\}|\$\{", re.ASCII)
 _LITERAL_KEYS = {"body", "json", "send", "expect", "expect_body", "expect_body_pattern", "expect_headers", "expect_json", "expect_answers"}  # fmt: skip

@@ -7,89 +7,18 @@ expand aliases without a limit.
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
 from typing import Any
 
 import yaml
 
 from fivenines_core.io.encodings import FileError
-
-KeyPath = tuple[str | int, ...]
-"""The keys and list positions that lead to a value."""
+from fivenines_core.io.yaml_node import Node
 
 MAX_DEPTH = 64
 _FAST_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _UNICODE_SPACE = re.compile("[\xa0\u2000-\u200a\u202f\u3000]")
 _TEXT_TAGS = {"!", "str", "timestamp"}
 _OTHER_TAGS = {"int", "float", "bool", "null", "map", "seq"}
-
-
-@dataclass(slots=True)
-class Node:
-    """A YAML mapping, list or scalar with its file and line.
-
-    ``plain`` marks an unquoted scalar, which may also be a number. ``size`` and ``depth`` measure the subtree, to limit
-    alias expansion. ``filled`` has the variables whose values were put into a scalar.
-    """
-
-    file: str
-    line: int
-    value: "dict[str, Node] | list[Node] | str"
-    plain: bool = False
-    key_lines: dict[str, int] = field(default_factory=dict)
-    size: int = 1
-    depth: int = 1
-    filled: dict[str, str] | None = None
-
-    def message(self, path: KeyPath, text: str) -> str:
-        """Return ``file:line: key: text`` for this node, which lies at ``path``."""
-        return f"{self.file}:{self.line}: {'.'.join(map(str, path))}: {text}"
-
-    def error(self, problem: str, remedy: str) -> FileError:
-        """Return a :class:`FileError` at this node's line, for the caller to raise."""
-        return FileError(self.file, self.line, f"{problem}; {remedy}")
-
-    @property
-    def is_null(self) -> bool:
-        """True for an empty value or an unquoted ``null`` or ``~``."""
-        return self.plain and self.value in ("", "~", "null", "Null", "NULL")
-
-    def mapping(self) -> "dict[str, Node]":
-        """Return the keys and values. Raises :class:`FileError` if this is not a mapping."""
-        if not isinstance(self.value, dict):
-            raise self.error("a mapping is needed here", "write key: value")
-        return self.value
-
-    def items(self) -> "list[Node]":
-        """Return the entries. Raises :class:`FileError` if this is not a list."""
-        if not isinstance(self.value, list):
-            raise self.error("a list is needed here", "begin each entry with a dash")
-        return self.value
-
-    def text(self) -> str:
-        """Return the text as written. Raises :class:`FileError` if this is not a scalar."""
-        if not isinstance(self.value, str):
-            raise self.error("a single value is needed here", "write one word or number, or put it in quotes")
-        return self.value
-
-    def as_list(self) -> "list[Node]":
-        """Return a list's entries, or any other node as a list of one."""
-        return self.value if isinstance(self.value, list) else [self]
-
-    def get(self, key: str, *below: str) -> "Node | None":
-        """Return the node at this path of keys, or None if it is missing or null."""
-        child = self.mapping().get(key)
-        if child is None or child.is_null:
-            return None
-        return child.get(*below) if below else child
-
-    def leaves(self, *at: str | int) -> "Iterator[tuple[KeyPath, Node]]":
-        """Yield every scalar under this node with the path of keys that leads to it."""
-        if isinstance(self.value, str):
-            yield at, self
-        else:
-            for key, child in self.value.items() if isinstance(self.value, dict) else enumerate(self.value):
-                yield from child.leaves(*at, key)
 
 
 def parse_documents(text: str, file: str) -> list[Node]:

@@ -14,7 +14,7 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from fivenines_core.io.quantities import parse_duration, parse_ratio
-from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_node import Node
 
 Schema = dict[str, Any]
 _PER_SECOND = {"ms": 1000, "seconds": 1, "days": 1 / 86_400}
