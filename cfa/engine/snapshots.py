@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from cfa.detectors.counters.policy import TICK_SECONDS
+from cfa.detectors.placement import Placement
 from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.candidates import CandidateScope
@@ -90,12 +91,21 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
                 f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, OLDER_VERSIONS))}"
             )
         _load_state(evaluator, _upgrade(state))
+        _forget_locations(evaluator)
         if version <= 10:
             move_check_incidents(evaluator)
         if version <= 11:
             evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
+
+
+def _forget_locations(evaluator: EvaluatorState) -> None:
+    """Drop the results of locations that were removed since the snapshot, or that a check's ``from`` now leaves out."""
+    placement, removed = Placement(evaluator.config.inventory), evaluator.fleet.removed_locations
+    warnings = (evaluator.refused_canaries, evaluator.expiring_certificates, evaluator.stale_replicas)
+    for detector in (evaluator.checks, *warnings):
+        detector.forget_locations(lambda check, location: location in removed or placement.excludes(check, location))
 
 
 def set_back(evaluator: EvaluatorState, seconds: int) -> None:

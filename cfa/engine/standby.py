@@ -223,7 +223,7 @@ class PairMember(Collector):
                 {"incidents": [incident_view(incident, self._config.inventory) for incident in stored]}
             )
 
-        async def gate(_: web.Request) -> web.Response:
+        async def only_when_active(_: web.Request) -> web.Response:
             reason = f"this alarm engine is the standby; ask the active one at {without_secrets(self._pair.peer)}"
             return web.json_response({"error": reason}, status=503)
 
@@ -233,7 +233,8 @@ class PairMember(Collector):
         app.router.add_get("/ready", ready)
         app.router.add_get("/v1/status", status)
         app.router.add_get("/v1/incidents", incidents)
-        app.router.add_get("/v1/gate", gate)
+        app.router.add_get("/v1/gate", only_when_active)
+        app.router.add_get("/v1/locations", only_when_active)
         app.router.add_get("/metrics", metrics)
         return app
 

@@ -13,7 +13,7 @@ class FleetReason(StrEnum):
     CLOCK_WRONG = "location_clock_wrong"
     UNTRUSTED = "location_untrusted"
     CHECKS_UNUSABLE = "checks_unusable"
-    NO_LOCATION = "check_without_location"
+    NO_LOCATION = "check_unwatched"
 
 
 FLEET_REASONS = frozenset(FleetReason)

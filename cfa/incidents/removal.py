@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from cfa.incidents.incident import Incident
 
 NO_LONGER_WATCHED = "no_longer_watched"
+NO_RECENT_RESULTS = "no_recent_results"
+"""The reason for closing a ticket whose warnings were neither repeated nor disproved."""
 IN_FLIGHT_SECONDS = 3.0
 """The time for in-flight results to arrive after a removal.
 

@@ -14,6 +14,7 @@ from cfa.messages.description import (
 )
 from cfa.messages.message import Fact, ServiceRow
 from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
 
@@ -88,7 +89,7 @@ def _shared_address(parts: Sequence[AffectedService]) -> str | None:
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     incident, configured = situation.incident, situation.inventory.locations
     locations = sorted({name for part in failing for name in part.locations})
-    if len(locations) > 1 and set(locations) == set(configured):
+    if len(locations) > 1 and set(locations) == _assigned_locations(situation.inventory, failing):
         origin = ", from both locations" if len(locations) == 2 else f", from all {len(locations)} locations"
     else:
         origin = f", from {some_of(locations)}" if locations and len(configured) != 1 else ""
@@ -96,6 +97,13 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
         return f"{percent(incident.evidence.share)} of probes have failed {situation.since}{origin}."
     is_partly_up = any(part.healthy_checks or part.healthy_addresses for part in failing)
     return f"{'Failing' if is_partly_up else 'Down'}{' again' if incident.earlier else ''} {situation.since}{origin}."
+
+
+def _assigned_locations(inventory: Inventory, parts: Sequence[AffectedService]) -> set[str]:
+    """Return the locations that run the failing checks; all of them if the inventory has none of those checks."""
+    services = [(service, part) for part in parts if (service := inventory.services.get(part.service))]
+    checks = [service.checks[name] for service, part in services for name in part.checks if name in service.checks]
+    return {name for check in checks for name in inventory.locations_of(check)} or set(inventory.locations)
 
 
 def _rows(situation: Situation, parts: Sequence[AffectedService]) -> Iterator[ServiceRow]:
@@ -141,6 +149,6 @@ def _describe_location(
         lead=f"Failing from {location} {situation.since}." + (f" Healthy from {join_names(others)}." if others else ""),
         services=tuple(part.service for part in failing),
         rows=tuple(_rows(situation, failing)) if len(failing) > 1 else (),
-        facts=facts,
+        facts=(Fact("Note", first.note), *facts) if first.note else facts,
         steps=(f"check the network, DNS and firewall rules of {location}",),
     )

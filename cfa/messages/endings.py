@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
-from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation
 from fivenines_core.model.formatting import duration
 
@@ -17,6 +17,7 @@ _MEASURED = frozenset(
 """The reasons for closing an incident that show that the problem is gone."""
 _UNMEASURED = {
     NO_LONGER_WATCHED: "no longer monitored",
+    NO_RECENT_RESULTS: "closed for lack of results",
     "destination_removed": "no longer configured",
     "attempts_vanished": "no longer receives requests",
     "judgement_state_lost": "closed by a restart of fivenines",

@@ -78,7 +78,7 @@ _WORDING = {
         "no location runs",
         "no location runs",
         "Not probed",
-        "correct `from`, or add the location with `fivenines locations add`",
+        "compare its `from` with the output of: fivenines locations",
         "running",
     ),
 }
@@ -113,9 +113,9 @@ def unusable_phrase(unusable: UnusableCheck) -> str:
     return shorten(one_line(unusable.detail or _UNUSABLE.get(unusable.reason, unusable.reason)), MAX_DETAIL_CHARS)
 
 
-def missing_locations_phrase(names: Sequence[str]) -> str:
-    """Say that the locations in a check's ``from`` do not exist."""
-    return f"there is no location {' or '.join(names)}"
+def unwatched_phrase(wanted: Sequence[str], existing: Sequence[str]) -> str:
+    """Say why nobody probes a check, given the locations in its ``from`` and those that are to run it."""
+    return f"no usable results from {some_of(existing)}" if existing else f"there is no location {' or '.join(wanted)}"
 
 
 def headline(reason: FleetReason, locations: Sequence[str], checks: Sequence[str]) -> str:
@@ -158,9 +158,9 @@ def describe_locations(situation: Situation) -> Description:
 
 
 def _facts(situation: Situation) -> Iterator[Fact]:
-    """Yield the unwatched services, and each cause once with the checks or locations that it applies to."""
+    """Yield the unwatched services if there are several, and each cause once with the checks or locations that it applies to."""
     incident = situation.incident
-    if unwatched := incident.blast_radius.tables:
+    if len(unwatched := incident.blast_radius.tables) > 1:
         yield Fact("Unwatched", some_of([situation.inventory.title_of(name) for name in unwatched], limit=8))
     details = list(dict.fromkeys(example.detail for example in incident.examples if example.detail))
     for detail in details:

@@ -23,11 +23,16 @@ def describe_silence(situation: Situation) -> Description:
 
 
 def describe_rejection(situation: Situation) -> Description:
-    """Describe endpoints that the canaries cannot probe. Each example names an endpoint and the reason."""
+    """Describe endpoints that the canaries cannot probe. Each example names an endpoint and the reason.
+
+    Its detail names the locations, unless it applies to all.
+    """
     incident = situation.incident
     examples = [example for example in incident.examples if example.reason in OWN_FAULTS]
     names = some_of([example.endpoint for example in examples] or [incident.scope.get("endpoint", "some endpoints")])
     causes = list(dict.fromkeys(OWN_FAULTS[example.reason] for example in examples))
+    if len(places := {example.detail for example in examples}) == 1 and (place := places.pop()):
+        names += f" from {shorten(place, 40)}"
     return Description(
         subject=f"monitoring of {names}",
         title=f"monitoring of {names} has stopped",

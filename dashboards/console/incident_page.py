@@ -35,6 +35,7 @@ REASON_TEXTS = {
     "learned_late": "the results arrived after it had recovered",
     "witnesses_recused": "false alarm: the canaries were faulty",
     "canaries_heard_again": "the canaries report again",
+    "no_recent_results": "no results any more; recovery was not confirmed",
     "no_longer_watched": "no longer monitored",
     "attempts_vanished": "no more requests",
     "judgement_state_lost": "closed by a restart of fivenines",

@@ -78,7 +78,9 @@ def test_a_list_of_tables_is_no_sign_that_the_canaries_table_is_there() -> None:
 
 
 def test_the_ticket_of_a_rare_check_stays_open_between_its_probes() -> None:
-    config = parse("services: {carts: {url: 'http://carts.example/', every: 10m}}", "fivenines.yaml").cfa
+    config = parse(
+        "{services: {carts: {url: 'http://carts.example/', every: 10m}}, canary: {zones: [az1]}}", "f.yaml"
+    ).cfa
     evaluator, events = Evaluator(config), []
     for at in range(0, 1_300, 10):
         events += told(evaluator, at, refused=() if at % 600 else ("carts",), good=("users",))

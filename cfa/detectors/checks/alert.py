@@ -5,6 +5,7 @@ lasts. A *location* alert is about a minority of locations that cannot reach the
 alert of each kind, and one for each location. :mod:`cfa.detectors.checks.groups` turns alerts into incidents.
 """
 
+from collections import Counter
 from enum import StrEnum
 from types import MappingProxyType
 from typing import Literal
@@ -103,6 +104,18 @@ class AlertCounts(msgspec.Struct):
             self.endpoints = [*self.endpoints[1 - MAX_ENDPOINTS :], example.address]
         others = [old for old in self.examples if (old.endpoint, old.reason) != (example.endpoint, example.reason)]
         self.examples = [example, *others][:MAX_EXAMPLES]
+
+    def add_failures_of(self, other: "AlertCounts") -> None:
+        """Add counts that hold only failures."""
+        self.failures, self.attempts = self.failures + other.failures, self.attempts + other.failures
+        self.planned_failures += other.planned_failures
+        self.wrong_responses += other.wrong_responses
+        self.last_failure_at = max(self.last_failure_at, other.last_failure_at)
+        for field in ("reasons", "phases", "checks", "locations", "failing_hosts"):
+            setattr(self, field, dict(Counter(getattr(self, field)) + Counter(getattr(other, field))))
+        self.endpoints = list(dict.fromkeys([*self.endpoints, *other.endpoints]))[-MAX_ENDPOINTS:]
+        examples = {(example.endpoint, example.reason): example for example in (*self.examples, *other.examples)}
+        self.examples = list(examples.values())[:MAX_EXAMPLES]
 
     def add_successes(self, count: int, host: str) -> None:
         """Count successful probes."""

@@ -13,6 +13,7 @@ from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
+from cfa.detectors.placement import IsGone, Placement
 from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
@@ -45,7 +46,7 @@ class CheckDetector:
     def __init__(
         self, config: CfaConfig, triage: Triage, burn_severity: Callable[[str], Severity | None] = lambda _: None
     ) -> None:
-        self._inventory = config.inventory
+        self._inventory, self._placement = config.inventory, Placement(config.inventory)
         self._objective = Objective(config.objectives.default, config.objectives.tables)
         false_pages = config.false_pages_each / max(1, len(config.inventory.services))
         owners = {check: name for name, service in config.inventory.services.items() for check in service.checks}
@@ -81,7 +82,7 @@ class CheckDetector:
         self._reported_at = at
         readings, has_failures = entry.readings, any(reading.failures for reading in entry.readings)
         for reading in sorted(readings, key=lambda reading: reading.at) if has_failures else readings:
-            if subject := subject_of(reading.series):
+            if (subject := subject_of(reading.series)) and not self._placement.excludes(subject.check, entry.zone):
                 self._ingest(subject, reading, entry.host, at)
         if at - self._pruned_at >= PRUNE_SECONDS:
             self._prune(at)
@@ -136,6 +137,11 @@ class CheckDetector:
         """Stop counting the failures of a canary host that is no longer trusted."""
         for monitor in self._active.values():
             monitor.distrust(host)
+
+    def forget_locations(self, is_gone: IsGone) -> None:
+        """Take away the votes of the locations that no longer run a check."""
+        for monitor in self._monitors.values():
+            monitor.results.forget_votes(is_gone)
 
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
         """Close an incident for an operator. There are no events if it is not one of this detector's."""

@@ -6,6 +6,7 @@ DOWNTIME_WINDOW_SECONDS = 600.0
 """Outages within this time add up towards ``page_after``."""
 SHORT_OUTAGE_SECONDS = 120.0
 SHORT_OUTAGE_MEMORY_SECONDS = 30 * 86_400.0
+KEPT_ANNOUNCED = 8
 
 
 class OutageHistory(msgspec.Struct, array_like=True):
@@ -13,13 +14,14 @@ class OutageHistory(msgspec.Struct, array_like=True):
 
     ``spans`` are the times in which a target was down, in order and without overlap. Downtime before ``counted_from``
     has been dealt with. ``short_outages`` are the ends of outages of under two minutes, and ``recorded_until`` is the
-    end of the latest outage of any length.
+    end of the latest outage of any length. ``announced`` holds the start and end of the latest few that were no blips.
     """
 
     spans: list[tuple[float, float]] = []
     counted_from: float = 0.0
     short_outages: list[float] = []
     recorded_until: float = 0.0
+    announced: list[tuple[float, float]] = []
 
     @property
     def latest_downtime(self) -> float:
@@ -44,12 +46,18 @@ class OutageHistory(msgspec.Struct, array_like=True):
         """Record a finished outage, and return whether it was short. Only a blip's downtime goes on counting."""
         self.recorded_until = max(self.recorded_until, end)
         if not is_blip:
-            self.restart(max(self.counted_from, *(span[1] for span in self.spans), 0.0))
+            self.announced = [*self.announced[1 - KEPT_ANNOUNCED :], (start, end)]
+            self.counted_from = max([self.counted_from, *(span[1] for span in self.spans if span[0] <= end)])
+            self.spans = [span for span in self.spans if span[0] > end]  # a late outage may precede them
         if is_partial or end - start >= SHORT_OUTAGE_SECONDS:
             return False
         settled = [at for at in self.short_outages if at <= end - DOWNTIME_WINDOW_SECONDS]
         self.short_outages = [*settled[-1:], *self.short_outages[len(settled) :], end]
         return True
+
+    def was_announced(self, start: float, end: float) -> bool:
+        """Return whether a recent outage that was no blip overlaps this time."""
+        return any(since < end and start < until for since, until in self.announced)
 
     def restart(self, at: float) -> None:
         """Count downtime only from ``at`` on."""

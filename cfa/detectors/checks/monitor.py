@@ -23,6 +23,7 @@ from cfa.detectors.checks.alert import (
     alert_key,
 )
 from cfa.detectors.checks.history import OutageHistory
+from cfa.detectors.checks.late import LateOutage, LateResults
 from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, SPANS, ChronicTest, RecentResults
 from cfa.detectors.checks.results import CheckResults, ServiceResults
 from cfa.detectors.checks.status import ServiceStatus
@@ -67,7 +68,7 @@ class MonitorState(msgspec.Struct, array_like=True):
     """Everything that a snapshot stores of one service.
 
     ``suspects`` are the targets with recent failures, the only ones that need evaluating. ``isolated`` is a failure
-    that will count as chronic unless an outage follows it.
+    that will count as chronic unless an outage follows it. ``late`` holds the failures that arrived late.
     """
 
     checks: dict[str, CheckResults] = {}
@@ -78,6 +79,7 @@ class MonitorState(msgspec.Struct, array_like=True):
     recent_failures: list[Failure] = []
     recent_results: dict[str, RecentResults] = {}
     isolated: Failure | None = None
+    late: LateResults | None = None
 
 
 class ServiceMonitor:
@@ -95,7 +97,7 @@ class ServiceMonitor:
     def is_quiet(self) -> bool:
         """True if nothing can change until the next failure."""
         state = self.state
-        return not (self._suspects or state.alerts or state.recent_results or state.isolated)
+        return not (self._suspects or state.alerts or state.recent_results or state.isolated or state.late)
 
     def stored(self) -> MonitorState:
         """Return the state to store in a snapshot."""
@@ -153,27 +155,33 @@ class ServiceMonitor:
                 alert.counts.add_successes(count, host)
         for address in dict.fromkeys((subject.address or "", "")):
             if (subject.check, address) in self._suspects:
-                self._evaluate_target((subject.check, address), self._time_of(subject.check, second, now), now)
+                self._evaluate_target((subject.check, address), now)
+            if state.late:
+                state.late.add_success((subject.check, address), subject.location, second)
 
     def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
         state, at = self.state, failure.example.at
         if self._environment.is_removed(subject.check, at):
             return
-        starts_run = self.results.record_failure(subject, failure.example.host, at)
+        effect = self.results.record_failure(subject, failure.example.host, at)
         target = self.results.get(failure.target)
         assert target is not None
         self._suspects[failure.target] = target
         state.recent_failures = [*state.recent_failures[1 - KEPT_RECENT_FAILURES :], failure]
         for alert in state.alerts.values():
-            if alert.location in ("", subject.location):
+            if alert.location == subject.location or not (alert.location or effect == "outvoted"):
                 alert.counts.add_failure(failure)
+        is_late = not self._is_current(subject.check, at, now)
+        if effect != "outvoted" and (is_late or state.late):
+            state.late = state.late or LateResults()
+            state.late.add_failure(failure, self.results, now, is_late=is_late)
         # The timeouts of an outage still arrive after the successes that ended it.
         is_in_outage = "outage" in state.alerts or at < state.history.recorded_until or self._follows_failure(failure)
-        if starts_run and failure.is_planned and state.isolated is None and not is_in_outage:
+        if effect == "starts_run" and failure.is_planned and not (state.isolated or is_in_outage or is_late):
             state.isolated = failure
-        self._evaluate_target(failure.target, self._time_of(subject.check, at, now), now)
-        if self._is_current(subject.check, at, now):
+        self._evaluate_target(failure.target, now)
+        if effect != "outvoted" and not is_late:
             self._check_partial_failure(failure, target, now)
 
     def _follows_failure(self, failure: Failure) -> bool:
@@ -189,17 +197,20 @@ class ServiceMonitor:
         """Return whether a result is news, rather than part of a backlog. Nobody is paged for the past."""
         return now - started_at <= self.results.timing(check).timeout_seconds + BACKFILL_SECONDS
 
-    def _time_of(self, check: str, started_at: float, now: float) -> float:
-        """Return the time as of which to evaluate a result: a backlog is evaluated in its own time."""
-        return now if self._is_current(check, started_at, now) else started_at
+    def _is_down_now(self, check: str, target: Target, now: float) -> bool:
+        """Return whether a down target has just failed. The other locations' votes hold until their next probes."""
+        latest = max((vote.failed_at for vote in target.votes.values() if vote.is_down), default=0.0)
+        is_agreed = latest - target.down_until <= self.results.timing(check).interval_seconds
+        return self._is_current(check, latest if is_agreed else target.down_until, now)
 
     # --- Outages ---
 
-    def _evaluate_target(self, key: TargetKey, at: float, now: float) -> None:
+    def _evaluate_target(self, key: TargetKey, now: float) -> None:
         target, state = self._suspects[key], self.state
-        target.evaluate(at, self.results.timing(key[0]), self.service.quorum, self._environment.watched_since)
+        target.evaluate(now, self.results.timing(key[0]), self.service.quorum, self._environment.watched_since)
         if target.is_down and target.down_until > state.history.counted_from:
-            self._report_down(key, target, now)
+            if "outage" in state.alerts or self._is_down_now(key[0], target, now):
+                self._report_down(key, target, now)
         elif (outage := state.alerts.get("outage")) and outage.state is AlertState.PENDING:
             self._check_outage_over(outage, now)
         if not target.is_down:
@@ -213,7 +224,7 @@ class ServiceMonitor:
         outage.signal(Signal.DOWN)
         outage.record_failing(start, end)
         self.state.isolated = None
-        is_current = outage.state is AlertState.PENDING and self._is_current(key[0], target.down_until, now)
+        is_current = outage.state is AlertState.PENDING and self._is_down_now(key[0], target, now)
         if is_current and history.downtime(now) >= self.wait(now)[0]:
             self._fire(outage, "down")
 
@@ -270,25 +281,47 @@ class ServiceMonitor:
             for key, target in self._suspects.items()
         )
 
+    def _record_late_outage(self, late: LateOutage, now: float) -> None:
+        """Record an outage that was over before its results arrived, unless it is known already."""
+        history, known = self.state.history, self.state.alerts.get("outage")
+        is_blip = late.proven_until - late.started_at < self.wait(now)[0]
+        is_known = (known and known.started_at < late.ended_at) or history.was_announced(late.started_at, late.ended_at)
+        if is_known or (is_blip and late.started_at < history.recorded_until):
+            return
+        outage = Alert(service=self.service.name, kind="outage", started_at=late.started_at, is_failing=False)
+        outage.targets = list(dict.fromkeys(run.target for run in late.runs))
+        outage.ended_at, outage.end_reason = late.ended_at, BLIP if is_blip else LEARNED_LATE
+        for run in late.runs:
+            outage.counts.add_failures_of(run.counts)
+        self._remember_outage(outage, late.ended_at, now)
+        self.ended.append(outage)
+
     # --- A minority of locations ---
 
     def _check_locations(self, key: TargetKey, target: Target, now: float) -> None:
         if target.up_since is None:
             return
-        for location, vote in target.votes.items():
-            since = max(vote.failing_since, target.down_until, self.state.history.counted_from)
-            if vote.is_down and vote.failed_at > since and self._is_current(key[0], vote.failed_at, now):
+        failing = [(name, host) for name, vote in target.votes.items() for host in vote.members if host.is_down]
+        for location, host in failing:
+            since = max(host.failing_since, target.down_until, self.state.history.counted_from)
+            if host.failed_at > since and self._is_current(key[0], host.failed_at, now):
                 alert = self._alert("location", since, location)
                 self._add_target(alert, key)
                 alert.signal(Signal.DOWN)
-                if alert.state is AlertState.PENDING and vote.failed_at - since >= max(
-                    MIN_LOCATION_SECONDS, self.wait(now)[0]
-                ):
+                is_due = host.failed_at - since >= max(MIN_LOCATION_SECONDS, self.wait(now)[0])
+                if alert.state is AlertState.PENDING and is_due and self._works_elsewhere(key[0], target, since, now):
+                    if target.votes[location].outvotes(host, self.results.timing(key[0])):
+                        alert.note = f"host {host.host} fails, but another host in {location} succeeds"
                     self._fire(alert, "minority_of_locations")
+
+    def _works_elsewhere(self, check: str, target: Target, since: float, now: float) -> bool:
+        """Return whether a location has succeeded meanwhile. After a gap, the others' failures may still be spooled."""
+        oldest = max(since, now - self.results.timing(check).overdue_seconds)
+        return any(vote.is_up and vote.good_at >= oldest for vote in target.votes.values())
 
     def _check_location_over(self, alert: Alert, now: float) -> None:
         targets = [target for key in alert.targets if (target := self.results.get(key))]
-        votes = [vote for target in targets if (vote := target.votes.get(alert.location))]
+        votes = [host for target in targets if (vote := target.votes.get(alert.location)) for host in vote.members]
         alert.is_failing = not all(vote.is_up for vote in votes)
         up_since = max((vote.up_since for vote in votes), default=now)
         if not votes:
@@ -337,7 +370,7 @@ class ServiceMonitor:
         for key in [*self._suspects, *(key for alert in state.alerts.values() for key in alert.targets)]:
             self._forget_if_gone(key, now)
         for key in list(self._suspects):
-            self._evaluate_target(key, now, now)
+            self._evaluate_target(key, now)
         for alert in list(state.alerts.values()):
             if alert.kind == "outage":
                 self._check_outage_over(alert, now)
@@ -345,6 +378,10 @@ class ServiceMonitor:
                 self._check_location_over(alert, now)
             elif state.chronic.is_clean(now - alert.counts.last_failure_at):
                 self._end(alert, Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED, now)
+        if (late := state.late) and late.is_complete(self.results, now):
+            state.late = None
+            for outage in late.outages(self.results, self.service.quorum):
+                self._record_late_outage(outage, now)
         if (failure := state.isolated) and now - failure.example.at > self._seconds_to_confirm(failure, now):
             state.isolated = None
             if self.results.get(failure.target):
@@ -364,7 +401,10 @@ class ServiceMonitor:
 
     def _seconds_to_confirm(self, failure: Failure, now: float) -> float:
         """Return the time after which a failure would have become an outage, if it were one."""
-        retried = 2 * self.results.timing(failure.target[0]).timeout_seconds + GRACE_SECONDS
+        timing, target = self.results.timing(failure.target[0]), self.results.get(failure.target)
+        if target and (vote := target.votes.get(failure.location)) and vote.is_down and len(target.votes) > 1:
+            return timing.unknown_seconds  # the other locations may yet agree, or their votes expire
+        retried = 2 * timing.timeout_seconds + GRACE_SECONDS
         is_timeout = any(target.up_since is None for target in self._suspects.values())
         return max(retried if is_timeout else 0.0, min(self.wait(now)[0], MIN_LOCATION_SECONDS))
 
@@ -462,13 +502,13 @@ class ServiceMonitor:
         if alert.kind == "chronic":
             self.state.chronic = ChronicTest()
         elif alert.kind == "outage":
+            if alert.started_at < self.state.history.recorded_until:  # it is the rest of one that is on record
+                alert.end_reason = RECOVERED
             self._remember_outage(alert, up_since, now)
         self.ended.append(alert)
 
     def _remember_outage(self, outage: Alert, up_since: float, now: float) -> None:
         history = self.state.history
-        if outage.started_at < history.recorded_until:  # another location's backlog has already reported it
-            outage.end_reason = RECOVERED
         if not outage.has_fired:
             self.update_scope(outage)
             self._apply_burn_rates(outage.targets[0])
@@ -496,5 +536,6 @@ def _has_recovered(target: Target, alert: Alert, now: float) -> bool:
 
 def _is_suspect(target: Target, now: float) -> bool:
     """Return whether a target still needs evaluating. One without recent results waits for its next failure."""
-    is_recent = any(vote.is_down or now - vote.failed_at < RECOVERY_SECONDS for vote in target.votes.values())
+    hosts = (host for vote in target.votes.values() for host in vote.members)
+    is_recent = any(host.is_down or now - host.failed_at < RECOVERY_SECONDS for host in hosts)
     return target.is_down or (target.voters > 0 and is_recent)

@@ -1,12 +1,13 @@
 """Keep the latest results of one service's checks, by check, address and location (pure)."""
 
 from collections.abc import Collection, Iterator
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import msgspec
 
 from cfa.detectors.checks.alert import TargetKey
-from cfa.detectors.checks.target import Target, Timing, Vote
+from cfa.detectors.checks.target import GRACE_SECONDS, Target, Timing, Vote
+from cfa.detectors.placement import IsGone
 from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
 from fivenines_core.model.subject import Subject
 
@@ -14,6 +15,9 @@ UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60
 """The timing assumed for a check that a canary runs although the alarm engine's configuration does not list it."""
 ROUNDS_UNTIL_RETIRED = 3
 """An address is no longer in use if its check went this often through its other addresses without visiting it."""
+
+FailureEffect = Literal["starts_run", "continues_run", "outvoted"]
+"""A failure is ``outvoted`` if another host of its location succeeds meanwhile."""
 
 
 class CheckResults(msgspec.Struct, array_like=True):
@@ -62,14 +66,33 @@ class ServiceResults:
 
     def record_successes(self, subject: Subject, host: str, second: float, count: int) -> None:
         """Record successes whose probes started in this whole second."""
-        self._target(subject, host, second, count).vote_of(subject.location, host).record_success(second)
+        self._record_success(self._target(subject, host, second, count), subject, host, second)
 
-    def record_failure(self, subject: Subject, host: str, at: float) -> bool:
-        """Record a failure, and return whether it follows a result that was not a failure."""
-        vote = self._target(subject, host, at, 0).vote_of(subject.location, host)
+    def _record_success(self, target: Target, subject: Subject, host: str, second: float) -> None:
+        vote = target.vote_of(subject.location, host)
+        if vote.hosts or vote.host != host:
+            vote.member(host, second, self.timing(subject.check)).record_success(second)
+        self._prepare(vote, subject.check, host, second)
+        vote.record_success(second)
+
+    def record_failure(self, subject: Subject, host: str, at: float) -> FailureEffect:
+        """Record a failure, and return what it did to its location's vote."""
+        vote, timing = self._target(subject, host, at, 0).vote_of(subject.location, host), self.timing(subject.check)
+        if vote.hosts or vote.host != host:
+            own = vote.member(host, at, timing)
+            own.record_failure(at, timing)
+            if vote.outvotes(own, timing):
+                return "outvoted"
         was_down = vote.is_down
-        vote.record_failure(at, self.timing(subject.check))
-        return not was_down
+        self._prepare(vote, subject.check, host, at)
+        vote.record_failure(at, timing)
+        return "continues_run" if was_down else "starts_run"
+
+    def _prepare(self, vote: Vote, check: str, host: str, at: float) -> None:
+        """Note who gives a vote's next result, and whether results were missing before it."""
+        vote.host, gap = host, at - vote.last_at
+        if gap > GRACE_SECONDS and gap > self.timing(check).overdue_seconds:
+            vote.resumed_at = at
 
     def _target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
         check = self._checks.get(subject.check)
@@ -81,7 +104,7 @@ class ServiceResults:
         check.successes += successes
         target.zone, target.check_successes = subject.zone, check.successes
         if subject.address and (unresolved := check.targets.get("")):  # any result at an address shows that DNS works
-            unresolved.vote_of(subject.location, host).record_success(float(int(at)))
+            self._record_success(unresolved, subject, host, float(int(at)))
         return target
 
     def is_retired(self, key: TargetKey, at: float) -> bool:
@@ -96,6 +119,11 @@ class ServiceResults:
         del self._checks[key[0]].targets[key[1]]
         if not self._checks[key[0]].targets:
             del self._checks[key[0]]
+
+    def forget_votes(self, is_gone: IsGone) -> None:
+        """Forget the results of the locations that no longer run a check."""
+        for (check, _), target in self.targets():
+            target.votes = {name: vote for name, vote in target.votes.items() if not is_gone(check, name)}
 
     def still_healthy(self, failing: Collection[TargetKey], since: float, now: float) -> StillHealthy:
         """Return what is known to work besides the ``failing`` targets. Only a current success since then shows that."""

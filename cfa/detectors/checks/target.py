@@ -2,9 +2,11 @@
 
 Each location has one vote, its latest result, which holds until the next one or until it is too old. Results are
 ordered by the time at which their probes started. Failures carry exact times, but successes only their whole second,
-so a second with both counts as neither up nor down.
+so a second with both counts as neither up nor down. If the hosts of one location disagree, the one that succeeds has
+the vote: it shows that the location can reach the target.
 """
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from math import floor
 
@@ -38,6 +40,8 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     """One location's latest results for a target. A time of 0 means never.
 
     ``failing_since`` is the start of the latest run of failures, and ``up_since`` that of the latest run of successes.
+    The location has had results without a gap since ``resumed_at``. ``host`` gave the latest result, and ``hosts`` holds
+    each host's own results if the location has several.
     """
 
     host: str
@@ -45,6 +49,8 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     failed_at: float = 0.0
     failing_since: float = 0.0
     up_since: float = 0.0
+    resumed_at: float = 0.0
+    hosts: "dict[str, Vote] | None" = None
 
     @property
     def last_at(self) -> float:
@@ -60,6 +66,26 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     def is_up(self) -> bool:
         """True if the latest result is a success."""
         return self.good_at > self.failed_at
+
+    @property
+    def members(self) -> "Collection[Vote]":
+        """The results of each of the location's hosts."""
+        return self.hosts.values() if self.hosts else (self,)
+
+    def member(self, host: str, at: float, timing: Timing) -> "Vote":
+        """Return a host's own results, to record one of this time in them. Hosts that have gone are forgotten."""
+        hosts = self.hosts or {self.host: msgspec.structs.replace(self)}
+        own = hosts.setdefault(host, Vote(host))
+        hosts = {
+            name: each for name, each in hosts.items() if each is own or at - each.last_at <= timing.unknown_seconds
+        }
+        self.hosts = hosts if len(hosts) > 1 else None
+        return own
+
+    def outvotes(self, failing: "Vote", timing: Timing) -> bool:
+        """Return whether another host has succeeded since this one began to fail, and is not overdue."""
+        since = max(failing.failing_since, failing.failed_at - timing.overdue_seconds)
+        return any(other is not failing and other.is_up and other.good_at > since for other in self.members)
 
     def record_success(self, second: float) -> None:
         """Record a success whose probe started in this whole second."""
@@ -102,11 +128,10 @@ class Target(msgspec.Struct, array_like=True):
         return max((vote.last_at for vote in self.votes.values()), default=0.0)
 
     def vote_of(self, location: str, host: str) -> Vote:
-        """Return a location's vote, to record a result of this host in it."""
+        """Return a location's vote, creating it if ``host`` gives its first result."""
         vote = self.votes.get(location)
         if vote is None:
             vote = self.votes[location] = Vote(host)
-        vote.host = host
         return vote
 
     def evaluate(self, at: float, timing: Timing, quorum: int | None, watched_since: float) -> None:

@@ -1,29 +1,26 @@
 """Compare the locations' reports with the inventory, to find their problems and to confirm that one is over (pure)."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping, Set
 
 import msgspec
 
 from cfa.detectors.fleet.location import Location
+from cfa.detectors.placement import wanted_locations
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED, FleetReason
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from cfa.messages.locations import clock_phrase, faults_phrase, missing_locations_phrase, unusable_phrase
+from cfa.messages.locations import clock_phrase, faults_phrase, unusable_phrase, unwatched_phrase
 from fivenines_core.model.inventory import Inventory
 
 CLOCK_LIMIT_SECONDS = 5.0
 
 
 class Problem(msgspec.Struct, frozen=True):
-    """A problem of a location, of one check there, or of a check that has no location. ``detail`` is for people.
-
-    ``service`` is that of the check, if the inventory lists it.
-    """
+    """A problem of a location, of one check there, or of a check that has no location. ``detail`` is for people."""
 
     reason: FleetReason
     since: float
     location: str = ""
     check: str = ""
-    service: str = ""
     detail: str = ""
 
     @property
@@ -33,20 +30,23 @@ class Problem(msgspec.Struct, frozen=True):
 
 
 class FleetAssessment:
-    """The rules for each problem. ``removed`` has the key ``endpoint=NAME`` for each removed check or endpoint."""
+    """The rules for each problem. A DynamoDB endpoint counts as a check, and as a service of the same name."""
 
-    def __init__(self, inventory: Inventory, removed: Mapping[str, float], locations: Mapping[str, Location]) -> None:
-        self._inventory, self._removed, self._locations = inventory, removed, locations
+    def __init__(self, inventory: Inventory, locations: Mapping[str, Location]) -> None:
+        self._inventory, self._locations = inventory, locations
         self._services = {check: name for name, service in inventory.services.items() for check in service.checks}
-        self._assigned: dict[str, tuple[str, ...]] = {}
+        self._services |= {name: name for name in inventory.endpoints if name not in self._services}
+        self._wanted = wanted_locations(inventory) if inventory.locations else {}
+        self._assigned = {
+            check: tuple(name for name in inventory.locations if not wanted or name in wanted)
+            for check, wanted in self._wanted.items()
+        }
         self._checks_by_locations: dict[tuple[str, ...], list[str]] = {}
-        for service in inventory.services.values() if inventory.locations else ():
-            for name, check in service.checks.items():
-                self._assigned[name] = inventory.locations_of(check)
-                self._checks_by_locations.setdefault(self._assigned[name], []).append(name)
+        for check, names in self._assigned.items():
+            self._checks_by_locations.setdefault(names, []).append(check)
 
     def problems(self, at: float) -> Iterator[Problem]:
-        """Yield the problems that exist at ``at``, however new they are."""
+        """Yield the locations' problems at ``at``, however new they are."""
         is_clock_wrong = any(_has_wrong_clock(each) for each in self._locations.values() if each.is_reporting(at))
         for name, location in self._locations.items():
             if location.seen_at is None:
@@ -58,10 +58,16 @@ class FleetAssessment:
                 # Canaries compare their clocks, so one wrong clock can make another host distrust itself too.
                 if location.faults and not (is_clock_wrong and location.faults == ("clock_offset",)):
                     yield Problem(FleetReason.UNTRUSTED, at, name, detail=faults_phrase(location.faults))
-        for check in self._checks_by_locations.get((), ()):
-            service = self._services[check]
-            detail = missing_locations_phrase(self._inventory.services[service].checks[check].locations)
-            yield Problem(FleetReason.NO_LOCATION, at, "", check, service, detail)
+
+    def unwatched_problems(self, at: float, named: Container[str], unsettled: Set[str]) -> Iterator[Problem]:
+        """Yield the checks that nobody probes, unless a location's ticket says so or is about to.
+
+        Such tickets have ``named`` some services already, and the ``unsettled`` locations will get one.
+        """
+        for check, service in self.unwatched(at).items():
+            assigned = self._assigned[check]
+            if not assigned or (service not in named and unsettled.isdisjoint(assigned)):
+                yield Problem(FleetReason.NO_LOCATION, at, "", check, unwatched_phrase(self._wanted[check], assigned))
 
     def _reported_problems(self, name: str, location: Location, at: float) -> Iterator[Problem]:
         if self.is_up_to_date(name) is False:
@@ -71,9 +77,8 @@ class FleetAssessment:
         if _has_wrong_clock(location):
             yield Problem(FleetReason.CLOCK_WRONG, at, name, detail=clock_phrase(location.clock_offset or 0.0))
         for check, unusable in location.unusable.items():
-            if name in self._assigned.get(check, (name,)):
-                service = self._services.get(check, "")
-                yield Problem(FleetReason.CHECKS_UNUSABLE, at, name, check, service, unusable_phrase(unusable))
+            if name in self._assigned.get(check, ()):
+                yield Problem(FleetReason.CHECKS_UNUSABLE, at, name, check, unusable_phrase(unusable))
 
     def end_reason(self, problem: Problem, at: float) -> str | None:
         """Return why a problem that is no longer found has ended, or None if nothing shows that it has."""
@@ -90,9 +95,8 @@ class FleetAssessment:
 
     def _is_withdrawn(self, problem: Problem) -> bool:
         """Return whether a problem's check was removed, or is no longer assigned to its location."""
-        if problem.check in self._assigned:
-            return bool(problem.location) and problem.location not in self._assigned[problem.check]
-        return bool(problem.service) or f"endpoint={problem.check}" in self._removed
+        assigned = self._assigned.get(problem.check)
+        return assigned is None or (bool(problem.location) and problem.location not in assigned)
 
     def _is_disproved(self, problem: Problem, location: Location) -> bool:
         match problem.reason:

@@ -40,13 +40,14 @@ RECOVERY_SECONDS = 10.0
 class TrackedProblem(msgspec.Struct):
     """A problem whose grace period runs from ``counted_from``, or that belongs to the incident ``ticket``.
 
-    If an operator has resolved that ticket, the problem is ignored until it is over. ``absent_since`` is the start of
-    its recovery, and ``end_reason`` is set once it has ended.
+    That ticket ``named`` some services as unwatched. If an operator has resolved it, the problem is ignored until it
+    is over. ``absent_since`` is the start of its recovery, and ``end_reason`` is set once it has ended.
     """
 
     problem: Problem
     counted_from: float
     ticket: str | None = None
+    named: tuple[str, ...] = ()
     absent_since: float | None = None
     end_reason: str | None = None
 
@@ -91,11 +92,18 @@ class FleetDetector:
             return []
         state.evaluated_at = at
         state.closed = [old for old in state.closed if at - (old.closed_at or 0.0) < KEEP_CLOSED_SECONDS]
-        found = {problem.key: problem for problem in self.assessment.problems(at)}
+        found = self._find_problems(at)
         events = self._end_problems(found, at)
         for key, problem in found.items():
             state.problems.setdefault(key, TrackedProblem(problem, problem.since)).absent_since = None
         return events + self._open_tickets(at)
+
+    def _find_problems(self, at: float) -> dict[str, Problem]:
+        found = {problem.key: problem for problem in self.assessment.problems(at)}
+        ticketed = {key: each for key, each in self._state.problems.items() if each.ticket and each.problem.location}
+        named = {service for tracked in ticketed.values() for service in tracked.named}
+        unsettled = {problem.location for key, problem in found.items() if key not in ticketed}
+        return found | {problem.key: problem for problem in self.assessment.unwatched_problems(at, named, unsettled)}
 
     def _open_tickets(self, at: float) -> list[IncidentEvent]:
         pending = [tracked for tracked in self._state.problems.values() if tracked.ticket is None]
@@ -124,7 +132,7 @@ class FleetDetector:
         incident = events[-1].incident
         self._state.open[incident.id] = Ticket(incident)
         for member in members:
-            member.ticket = incident.id
+            member.ticket, member.named = incident.id, incident.blast_radius.tables
         return events
 
     def _details(self, members: list[TrackedProblem], at: float) -> IncidentDetails:
@@ -196,7 +204,8 @@ class FleetDetector:
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`, without the locations that are no longer configured."""
         self._state, inventory = msgspec.convert(state, FleetState), self._config.inventory
+        self.removed_locations = self._state.locations.keys() - inventory.locations
         self.locations = self._state.locations = {
             name: location for name, location in self._state.locations.items() if name in inventory.locations
         }
-        self.assessment = FleetAssessment(inventory, self._config.removed, self.locations)
+        self.assessment = FleetAssessment(inventory, self.locations)

@@ -17,7 +17,7 @@ _TRANSIENT = (FleetReason.OUTDATED, FleetReason.FILE_DIFFERS, FleetReason.CLOCK_
 
 def fleet_status(detector: FleetDetector, inventory: Inventory, at: float) -> Fleet:
     """Return the state of every location at ``at``, including problems that have no ticket yet."""
-    problems: dict[str, list[Problem]] = {name: [] for name in ("", *inventory.locations)}
+    problems: dict[str, list[Problem]] = {name: [] for name in inventory.locations}
     for problem in detector.assessment.problems(at):
         if problem.reason not in _TRANSIENT or detector.lasted(problem, at) >= SETTLE_SECONDS:
             problems[problem.location].append(problem)

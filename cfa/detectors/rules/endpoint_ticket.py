@@ -1,20 +1,27 @@
 """Base class for detectors that report one kind of canary warning, such as an expiring certificate (pure).
 
 All endpoints with that warning share a single ticket, which is an incident that does not page. An endpoint stays in the
-ticket until it recovers, its warning expires or an operator resolves the ticket.
+ticket until it has recovered at every location that warned, those warnings expire or an operator resolves the ticket.
+A ticket from which a warning has expired does not close as a recovery.
 """
 
 from typing import Any, ClassVar, Generic, TypeVar
 
 import msgspec
 
+from cfa.detectors.placement import IsGone
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.model.inventory import Inventory
 
 
+UNKNOWN_LOCATION = ""
+"""The location of a warning from a snapshot of version 11 or earlier."""
+
+
 class EndpointWarning(msgspec.Struct):
-    """A warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
+    """One location's warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
 
     since: float
     at: float
@@ -26,7 +33,7 @@ T = TypeVar("T", bound=EndpointWarning)
 class EndpointTicketDetector(Generic[T]):
     """A detector that opens, updates and closes one ticket from the current warnings of all endpoints.
 
-    A subclass fills ``warnings``, implements :meth:`_details` and sets the class attributes. ``key`` identifies the
+    A subclass fills ``warnings`` (by endpoint, then by location), implements :meth:`_details` and sets the class attributes. ``key`` identifies the
     detector. ``reason`` and ``over`` are the reason codes for opening and for closing the ticket, and ``kind`` is the
     warning's class. A warning counts once it has lasted ``settle_seconds``, and expires after ``forget_seconds``
     without an update, or after three intervals of its check if that is longer.
@@ -40,42 +47,65 @@ class EndpointTicketDetector(Generic[T]):
     kind: ClassVar[type[EndpointWarning]]
 
     def __init__(self, region: str, inventory: Inventory) -> None:
-        self._region = region
+        self._region, self._locations = region, set(inventory.locations)
         self._lifetimes = {
             check.id: 3 * check.interval_seconds
             for service in inventory.services.values()
             for check in service.checks.values()
             if 3 * check.interval_seconds > self.forget_seconds
         }
-        self.warnings: dict[str, T] = {}
+        self.warnings: dict[str, dict[str, T]] = {}
+        self._has_lapsed = False
+        """True if a warning was dropped without a good result since the ticket opened."""
         self.dismissed: set[str] = set()
         """The endpoints that an operator resolved by hand, which are ignored until they recover."""
 
-    def _mark_healthy(self, endpoint: str) -> None:
-        del self.warnings[endpoint]
-        self.dismissed.discard(endpoint)
+    def _warning(self, endpoint: str, location: str) -> T | None:
+        """Return a location's warning. One of an unknown location goes to the first that reports."""
+        by_location = self.warnings.get(endpoint, {})
+        if UNKNOWN_LOCATION in by_location:
+            by_location[location] = by_location.pop(UNKNOWN_LOCATION)
+        return by_location.get(location)
+
+    def _warn(self, endpoint: str, location: str, warning: T) -> None:
+        self.warnings.setdefault(endpoint, {})[location] = warning
+
+    def _mark_healthy(self, endpoint: str, location: str) -> None:
+        del self.warnings[endpoint][location]
+        if not self.warnings[endpoint]:
+            del self.warnings[endpoint]
+            self.dismissed.discard(endpoint)
+
+    def forget_locations(self, is_gone: IsGone) -> None:
+        """Drop the warnings for which ``is_gone`` is true. Nothing has shown that they are over."""
+        for endpoint, by_location in list(self.warnings.items()):
+            for location in [name for name in by_location if name != UNKNOWN_LOCATION and is_gone(endpoint, name)]:
+                self._lapse(endpoint, location)
+
+    def _lapse(self, endpoint: str, location: str) -> None:
+        self._has_lapsed |= endpoint not in self.dismissed
+        self._mark_healthy(endpoint, location)
 
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
         """Return a detection if the ticket should open, change or close; ``old`` is the open incident."""
-        self.warnings = {
-            name: warning
-            for name, warning in self.warnings.items()
-            if at - warning.at < self._lifetimes.get(name, self.forget_seconds)
-        }
-        active = {
-            name: warning
-            for name, warning in sorted(self.warnings.items())
-            if at - warning.since >= self.settle_seconds and name not in self.dismissed
-        }
+        active: dict[str, dict[str, T]] = {}
+        for endpoint, by_location in sorted(self.warnings.items()):
+            for location, warning in sorted(by_location.items()):
+                if at - warning.at >= self._lifetimes.get(endpoint, self.forget_seconds):
+                    self._lapse(endpoint, location)
+                elif at - warning.since >= self.settle_seconds and endpoint not in self.dismissed:
+                    active.setdefault(endpoint, {})[location] = warning
+        self._has_lapsed &= old is not None
         if not active:
-            return Detection(AlarmSignal.CLEAR, self.over, at, key=self.key) if old is not None else None
+            reason = NO_RECENT_RESULTS if self._has_lapsed else self.over
+            return Detection(AlarmSignal.CLEAR, reason, at, key=self.key) if old is not None else None
         details = self._details(active)
         if old is None:
             return Detection(AlarmSignal.TICKET, self.reason, at, details, self.key)
         is_news = details.get("examples") != old.examples
         return Detection(AlarmSignal.NEWS, "scope_changed", at, details, self.key) if is_news else None
 
-    def _details(self, active: dict[str, T]) -> IncidentDetails:
+    def _details(self, warnings: dict[str, dict[str, T]]) -> IncidentDetails:
         """Return the ticket's scope, summary and other details for these warnings."""
         raise NotImplementedError
 
@@ -85,10 +115,11 @@ class EndpointTicketDetector(Generic[T]):
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return {"said": self.warnings, "answered": sorted(self.dismissed)}
+        return {"by_location": self.warnings, "answered": sorted(self.dismissed), "lapsed": self._has_lapsed}
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
-        saved = state.get("said", state.get("refused", {}))  # snapshots up to version 7 use the key "refused"
-        self.warnings = {name: msgspec.convert(warning, self.kind) for name, warning in saved.items()}  # type: ignore[misc]
-        self.dismissed = set(state.get("answered", ()))
+        older = state.get("said", state.get("refused", {}))  # "refused" up to version 7, "said" up to version 11
+        saved = state.get("by_location") or {name: {UNKNOWN_LOCATION: warning} for name, warning in older.items()}
+        self.warnings = msgspec.convert(saved, dict[str, dict[str, self.kind]])  # type: ignore[name-defined]
+        self.dismissed, self._has_lapsed = set(state.get("answered", ())), state.get("lapsed", False)

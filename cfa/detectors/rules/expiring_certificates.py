@@ -37,24 +37,26 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
                 self._ingest_reading(reading, entry.received_at)
 
     def _ingest_reading(self, reading: Reading, at: float) -> None:
-        check = reading.series.endpoint or ""
+        check, location = reading.series.endpoint or "", reading.series.zone
         warned = (result for result in reading.failures if result.outcome is Outcome.SUCCESS)
         ends = min((result.detail or "" for result in warned if result.reason == self.reason), default=None)
-        known = self.warnings.get(check)
+        known = self._warning(check, location)
         if ends is not None and (known is None or ends <= known.ends):
             since = known.since if known else float(reading.at)
-            self.warnings[check] = CertificateWarning(since, at, reading.series.table, ends, warned_at=at)
+            self._warn(check, location, CertificateWarning(since, at, reading.series.table, ends, warned_at=at))
         elif known is not None:
             known.at, known.next_ends = at, ends or known.next_ends
             known.renewed += reading.counts.get(Outcome.SUCCESS, 0)
             if known.renewed < RENEWED_SUCCESSES or at - known.warned_at < RENEWED_SECONDS:
                 return
             if known.next_ends is None:
-                self._mark_healthy(check)
+                self._mark_healthy(check, location)
             else:
-                self.warnings[check] = CertificateWarning(known.since, at, known.service, known.next_ends, warned_at=at)
+                later = CertificateWarning(known.since, at, known.service, known.next_ends, warned_at=at)
+                self._warn(check, location, later)
 
-    def _details(self, active: dict[str, CertificateWarning]) -> IncidentDetails:
+    def _details(self, warnings: dict[str, dict[str, CertificateWarning]]) -> IncidentDetails:
+        active = {name: min(own.values(), key=lambda w: (w.ends, w.since)) for name, own in warnings.items()}
         services = sorted({warning.service for warning in active.values()})
         descriptions = ", ".join(
             f"{warning.service} (check {name}, {warning.ends})" for name, warning in active.items()

@@ -5,14 +5,17 @@ That is not an outage, but the service is unmonitored and a green console would 
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
-from fivenines_core.model.formatting import time_of_day
+from fivenines_core.model.formatting import join_names, time_of_day
 from fivenines_core.wire.observation import Level, OperationClass
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import FeedEntry
 
+SPOOLED_SECONDS = 3.0
+"""A report of a missing network that took longer than this was spooled, and its arrival shows that the network is back."""
+
 
 class RejectionWarning(EndpointWarning):
-    """A warning that an endpoint rejects all canary requests, with the reason."""
+    """A warning that an endpoint rejects all requests from a location, with the reason."""
 
     reason: str
 
@@ -24,7 +27,7 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
     settle_seconds, forget_seconds, kind = 10.0, 300.0, RejectionWarning
 
     def ingest(self, entry: FeedEntry) -> None:
-        """Record rejected probes, and clear the warning of each endpoint from which a canary got a real result.
+        """Record rejected probes, and clear this location's warning of each endpoint from which it got a real result.
 
         Control operations such as listing tables do not clear a warning, because they succeed even if the canaries' own
         table is missing.
@@ -35,15 +38,20 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
             if reading.series.level is Level.ATTEMPT and reading.series.operation is not OperationClass.CONTROL
         }
         for unobserved in entry.unobserved:
-            if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding:
-                previous = self.warnings.get(unobserved.endpoint)
+            is_back = unobserved.reason == "no_network" and entry.received_at - unobserved.at > SPOOLED_SECONDS
+            if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding and not is_back:
+                previous = self._warning(unobserved.endpoint, entry.zone)
                 since = previous.since if previous else entry.received_at
-                self.warnings[unobserved.endpoint] = RejectionWarning(since, entry.received_at, unobserved.reason)
+                self._warn(
+                    unobserved.endpoint, entry.zone, RejectionWarning(since, entry.received_at, unobserved.reason)
+                )
         for endpoint in responding & self.warnings.keys():
-            if endpoint is not None:
-                self._mark_healthy(endpoint)
+            if endpoint is not None and self._warning(endpoint, entry.zone):
+                self._mark_healthy(endpoint, entry.zone)
 
-    def _details(self, active: dict[str, RejectionWarning]) -> IncidentDetails:
+    def _details(self, warnings: dict[str, dict[str, RejectionWarning]]) -> IncidentDetails:
+        active = {name: min(own.values(), key=lambda warning: warning.since) for name, own in warnings.items()}
+        places = {name: join_names(sorted(own)) for name, own in warnings.items() if set(own) < self._locations}
         since = min(warning.since for warning in active.values())
         clock = time_of_day(since)
         reasons = "; ".join(f"{name}: {OWN_FAULTS[warning.reason]}" for name, warning in active.items())
@@ -55,5 +63,5 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
             side="client",
             first_failure_at=since,
             summary=f"monitoring of {', '.join(active)} stopped at {clock} UTC: {reasons}",
-            examples=tuple(warning_example(w.since, w.reason, name) for name, w in active.items()),
+            examples=tuple(warning_example(w.since, w.reason, name, places.get(name)) for name, w in active.items()),
         )

@@ -38,17 +38,17 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
         for reading in entry.readings:
             for result in reading.failures:
                 if result.reason == self.reason:
-                    previous = self.warnings.get(result.table)
-                    self.warnings[result.table] = StaleReplicaWarning(
-                        previous.since if previous else at, at, result.detail or "another region"
-                    )
+                    previous = self._warning(result.table, entry.zone)
+                    since, sources = previous.since if previous else at, result.detail or "another region"
+                    self._warn(result.table, entry.zone, StaleReplicaWarning(since, at, sources))
         for reading in entry.readings if self.warnings else ():
-            previous = self.warnings.get(reading.series.table)
+            previous = self._warning(reading.series.table, entry.zone)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
             if previous and is_good and at - previous.at > FRESH_SECONDS:
-                self._mark_healthy(reading.series.table)
+                self._mark_healthy(reading.series.table, entry.zone)
 
-    def _details(self, active: dict[str, StaleReplicaWarning]) -> IncidentDetails:
+    def _details(self, warnings: dict[str, dict[str, StaleReplicaWarning]]) -> IncidentDetails:
+        active = {table: min(own.values(), key=lambda warning: warning.since) for table, own in warnings.items()}
         service, *others = {service_of(table, "") for table in active}
         descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in active.items())
         return IncidentDetails(

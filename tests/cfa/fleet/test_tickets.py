@@ -5,11 +5,13 @@ from dataclasses import replace
 
 import pytest
 
+from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.fleet import UnusableCheck
 from tests.cfa.fleet.story import FleetStory, Host
 from tests.cfa.test_older_snapshots import SNAPSHOTS
-from tests.cfa.world import START
+from tests.cfa.world import START, ZONES, World, power_off
 
 SERVICES = {"shop": {"every": "1m"}, "blog": {"every": "1m"}}
 NO_TOKEN = UnusableCheck(check="shop", reason="secret_missing", detail="the variable SHOP_TOKEN is not set")
@@ -179,6 +181,28 @@ def test_a_check_without_a_location_is_a_ticket_until_one_runs_it():
     story.hosts["far"] = Host("far", "far")
     story.run(10)
     assert story.titles()[1:] == ["RESOLVED check blog: running"]
+
+
+def test_a_check_that_is_given_to_a_silent_location_is_a_ticket_of_its_own():
+    story = started()
+    story.set("az2", is_running=False)
+    story.run(70)
+    story.reload(only={"blog": ("az2",)})
+    story.run(70)
+    assert story.titles() == ["TICKET location az2 is silent", "TICKET no location runs check blog"]
+    assert "no usable results from az2" in story.composed()[1].text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("only", "tickets"), [((), []), (("az1",), ["location_silent"])])
+def test_a_dark_zone_has_its_page_and_no_ticket_unless_a_check_runs_only_there(only, tickets):
+    world, config = World(), CfaConfig()
+    power_off(world, 5, 90, "az1")
+    inventory = Inventory(locations=ZONES, endpoints={"carts": only})
+    evaluator = Evaluator(config.model_copy(update={"inventory": inventory}))
+    events = [event for entry in world.run(130) for event in evaluator.step(entry)]
+    assert [event.incident.scope for event in events if event.notify == "trigger"] == [{"zone": "az1"}]
+    assert [incident.reason for incident in evaluator.incidents() if incident.category == "monitoring"] == tickets
 
 
 def test_a_resolved_ticket_returns_only_after_a_recovery():

@@ -13,10 +13,12 @@ from cfa.detectors.rules import failing_destinations, tasks
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import DeliveryBacklog, DrillDelivery, Notification
 from cfa.messages.message import MessageContext
+from fivenines_core.wire.fleet import UnusableCheck
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, Series, TargetState, Unobserved
 from tests.cfa import world
 from tests.cfa.checks.story import Story, down
+from tests.cfa.fleet.story import FleetStory
 from tests.cfa.jobs.story import DAY, HOUR, NIGHTLY, JobStory
 from tests.cfa.world import START, ZONES, World
 
@@ -37,7 +39,17 @@ Scenarios = Iterator[tuple[str, Notification, MessageContext]]
 @cache
 def notifications() -> dict[str, tuple[Notification, MessageContext]]:
     """Return each kind of notification by name, with the context in which to compose it."""
-    sources = (one_service, several_services, other_endings, jobs, the_store, counters, warnings, the_monitor_itself)
+    sources = (
+        one_service,
+        several_services,
+        other_endings,
+        jobs,
+        the_store,
+        counters,
+        warnings,
+        the_monitor_itself,
+        locations,
+    )
     return {name: (notification, context) for source in sources for name, notification, context in source()}
 
 
@@ -244,3 +256,29 @@ def the_monitor_itself() -> Scenarios:
         plan(fire_drill.update_late_tickets(FireDrill(), test.incident, late, [], START + 90)[-1])[0],
         context,
     )
+
+
+def locations() -> Scenarios:
+    def after(seconds: int, name: str, *hosts: str, **fault):
+        story.set(*hosts, **fault)
+        story.run(seconds, step=10)
+        return latest(story, name, "ticket")
+
+    services = {"shop": {"every": "1m"}, "blog": {"every": "1m"}}
+    story = FleetStory(services, joined=("az1", "az2"), only={"blog": ("az2",)})
+    story.run(10)
+    yield after(80, "location silent", "az2", is_running=False)
+    yield after(40, "location back", "az2", is_running=True)
+    yield after(80, "location outdated", "az1", digest="old")
+    yield after(80, "location's file differs", "az3", digest="old")
+    yield after(80, "location's clock", "az1", clock_offset=-95.0)
+    yield after(80, "location untrusted", "az3", faults=("loop_lag",))
+    secret = UnusableCheck(check="blog", reason="secret_missing", detail="the variable BLOG_TOKEN is not set")
+    yield after(80, "check unusable", "az2", unusable=(secret,))
+
+    story = FleetStory(services, only={"blog": ("far",)})
+    yield after(80, "check without a location")
+    story.reload(locations=(*ZONES, "near"))
+    yield after(620, "location never reported")
+    story.reload(locations=ZONES)
+    yield after(10, "location removed")

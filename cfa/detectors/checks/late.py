@@ -1,0 +1,116 @@
+"""Find the outages in results that arrived late, for example after the centre was away (pure).
+
+Spools arrive one location after another, so the latest votes say nothing about the past. Each location's runs of late
+failures are kept until the others have caught up, and the locations then vote on each moment.
+"""
+
+from collections.abc import Iterator, Sequence
+from math import inf
+from typing import NamedTuple
+
+import msgspec
+
+from cfa.detectors.checks.alert import AlertCounts, Failure, TargetKey
+from cfa.detectors.checks.results import ServiceResults
+from cfa.detectors.checks.target import Target, locations_needed
+
+WAIT_SECONDS = 60.0
+"""The longest wait for another location's spool, after the latest late failure has arrived."""
+MAX_RUNS = 500
+
+
+class FailureRun(msgspec.Struct):
+    """One location's consecutive failures of a target, from ``since`` to ``until``. The next success is at ``up_at``."""
+
+    target: TargetKey
+    location: str
+    since: float
+    until: float
+    up_at: float = inf
+    counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
+
+
+class LateOutage(NamedTuple):
+    """A finished outage. Enough locations failed from ``started_at``, at least until ``proven_until``."""
+
+    started_at: float
+    proven_until: float
+    ended_at: float
+    runs: tuple[FailureRun, ...]
+
+
+class LateResults(msgspec.Struct):
+    """The runs of one service that still wait for a vote. The latest late failure arrived at ``arrived_at``."""
+
+    runs: list[FailureRun] = []
+    arrived_at: float = 0.0
+
+    def add_failure(self, failure: Failure, results: ServiceResults, now: float, *, is_late: bool) -> None:
+        """Add a failure that ``results`` has recorded to its run. Only a late one starts a run."""
+        at, target = failure.example.at, results.get(failure.target)
+        run = self._latest(failure.target, failure.location)
+        if run and run.up_at == inf and at - run.until > results.timing(failure.target[0]).unknown_seconds:
+            run.up_at = run.until  # unwatched time is not downtime
+        if run is None or at >= run.up_at:
+            if not is_late or target is None or len(self.runs) >= MAX_RUNS:
+                return
+            vote = target.votes[failure.location]
+            since, up_at = (vote.failing_since, inf) if vote.good_at < at else (at, vote.good_at)
+            run = FailureRun(failure.target, failure.location, min(since, at), at, up_at)
+            self.runs.append(run)
+        run.until = max(run.until, at)
+        run.counts.add_failure(failure)
+        self.arrived_at = now if is_late else self.arrived_at
+
+    def add_success(self, key: TargetKey, location: str, second: float) -> None:
+        """End a location's run of failures."""
+        run = self._latest(key, location)
+        if run and run.until < second < run.up_at:
+            run.up_at = second
+
+    def _latest(self, key: TargetKey, location: str) -> FailureRun | None:
+        return next((run for run in reversed(self.runs) if run.location == location and run.target == key), None)
+
+    def is_complete(self, results: ServiceResults, now: float) -> bool:
+        """Return whether all runs have ended and every location has reported up to then, or the wait is over."""
+        return now - self.arrived_at > WAIT_SECONDS or all(
+            vote.last_at >= run.up_at
+            for run in self.runs
+            if (target := results.get(run.target))
+            for vote in target.votes.values()
+        )
+
+    def outages(self, results: ServiceResults, quorum: int | None) -> list[LateOutage]:
+        """Return the finished outages in order. Those of several targets that overlap are one."""
+        found: list[LateOutage] = []
+        for key in dict.fromkeys(run.target for run in self.runs):
+            if target := results.get(key):
+                runs = [run for run in self.runs if run.target == key]
+                found += _vote([*runs, *_punctual_runs(key, target, runs)], target, quorum)
+        merged: list[LateOutage] = []
+        for outage in sorted(found, key=lambda each: each.started_at):
+            if merged and outage.started_at <= merged[-1].ended_at:
+                old = merged.pop()
+                runs = [*old.runs, *(run for run in outage.runs if run not in old.runs)]
+                proven_until, ended_at = max(old.proven_until, outage.proven_until), max(old.ended_at, outage.ended_at)
+                merged.append(LateOutage(old.started_at, proven_until, ended_at, tuple(runs)))
+            else:
+                merged.append(outage)
+        return [each for each in merged if each.ended_at < inf and any(run.counts.failures for run in each.runs)]
+
+
+def _punctual_runs(key: TargetKey, target: Target, late: Sequence[FailureRun]) -> Iterator[FailureRun]:
+    """Yield the latest run of each location whose results arrived on time."""
+    for location, vote in target.votes.items():
+        if vote.failed_at and all(run.location != location for run in late):
+            yield FailureRun(key, location, vote.failing_since, vote.failed_at, vote.up_since if vote.is_up else inf)
+
+
+def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Iterator[LateOutage]:
+    """Yield an outage for each start of a run at which enough of the locations that were probing then failed."""
+    for start in sorted({run.since for run in runs}):
+        down = tuple(run for run in runs if run.since <= start < run.up_at)
+        probing = {name for name, vote in target.votes.items() if vote.resumed_at <= start <= vote.last_at}
+        needed = locations_needed(len(probing | {run.location for run in down}), quorum)
+        if len(down) >= needed and (proven_until := sorted(run.until for run in down)[-needed]) > start:
+            yield LateOutage(start, proven_until, sorted(run.up_at for run in down)[-needed], down)
