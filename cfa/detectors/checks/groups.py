@@ -124,7 +124,9 @@ class IncidentGroups:
             return [replace(event, notify=None) if is_due else event, *page]
         if alert.kind == "chronic" or self._is_muted(alert, at):
             return self._open([alert], members, at)
-        for name, group in self.state.open.items() if alert.kind == "outage" else ():
+        if alert.kind == "location":  # the location is the common cause of everything that it cannot reach
+            return self._open(together_with(lambda _: True), members, at)
+        for name, group in self.state.open.items():
             failing = [member for member in members.get(name, ()) if member.kind == "outage" and member.is_failing]
             if failing and self._is_announced(name) and group.incident.paged_at is not None:
                 is_related = self._related_to(failing)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.detectors.checks.alert import AlertCounts, Failure, TargetKey
+from cfa.detectors.checks.alert import Alert, AlertCounts, Failure, TargetKey
 from cfa.detectors.checks.results import ServiceResults
 from cfa.detectors.checks.target import Target, locations_needed
 
@@ -20,13 +20,17 @@ MAX_RUNS = 500
 
 
 class FailureRun(msgspec.Struct):
-    """One location's consecutive failures of a target, from ``since`` to ``until``. The next success is at ``up_at``."""
+    """One location's consecutive failures of a target, from ``since`` to ``until``.
+
+    The run ends at ``up_at``, with a success of ``up_host`` if that is set.
+    """
 
     target: TargetKey
     location: str
     since: float
     until: float
     up_at: float = inf
+    up_host: str = ""
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
 
 
@@ -37,6 +41,17 @@ class LateOutage(NamedTuple):
     proven_until: float
     ended_at: float
     runs: tuple[FailureRun, ...]
+
+    def as_alert(self, service: str, end_reason: str) -> Alert:
+        """Return the outage as an alert that has ended."""
+        alert = Alert(service=service, kind="outage", started_at=self.started_at, is_failing=False)
+        alert.targets = list(dict.fromkeys(run.target for run in self.runs))
+        alert.ended_at, alert.end_reason = self.ended_at, end_reason
+        for run in self.runs:
+            alert.counts.add_failures_of(run.counts)
+            if run.up_host:
+                alert.counts.add_successes(1, run.up_host)
+        return alert
 
 
 class LateResults(msgspec.Struct):
@@ -62,11 +77,11 @@ class LateResults(msgspec.Struct):
         run.counts.add_failure(failure)
         self.arrived_at = now if is_late else self.arrived_at
 
-    def add_success(self, key: TargetKey, location: str, second: float) -> None:
+    def add_success(self, key: TargetKey, location: str, host: str, second: float) -> None:
         """End a location's run of failures."""
         run = self._latest(key, location)
         if run and run.until < second < run.up_at:
-            run.up_at = second
+            run.up_at, run.up_host = second, host
 
     def _latest(self, key: TargetKey, location: str) -> FailureRun | None:
         return next((run for run in reversed(self.runs) if run.location == location and run.target == key), None)

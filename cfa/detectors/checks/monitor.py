@@ -157,7 +157,7 @@ class ServiceMonitor:
             if (subject.check, address) in self._suspects:
                 self._evaluate_target((subject.check, address), now)
             if state.late:
-                state.late.add_success((subject.check, address), subject.location, second)
+                state.late.add_success((subject.check, address), subject.location, host, second)
 
     def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
@@ -288,11 +288,7 @@ class ServiceMonitor:
         is_known = (known and known.started_at < late.ended_at) or history.was_announced(late.started_at, late.ended_at)
         if is_known or (is_blip and late.started_at < history.recorded_until):
             return
-        outage = Alert(service=self.service.name, kind="outage", started_at=late.started_at, is_failing=False)
-        outage.targets = list(dict.fromkeys(run.target for run in late.runs))
-        outage.ended_at, outage.end_reason = late.ended_at, BLIP if is_blip else LEARNED_LATE
-        for run in late.runs:
-            outage.counts.add_failures_of(run.counts)
+        outage = late.as_alert(self.service.name, BLIP if is_blip else LEARNED_LATE)
         self._remember_outage(outage, late.ended_at, now)
         self.ended.append(outage)
 

@@ -15,7 +15,6 @@ from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.model.inventory import Inventory
 
-
 UNKNOWN_LOCATION = ""
 """The location of a warning from a snapshot of version 11 or earlier."""
 

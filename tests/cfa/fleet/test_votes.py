@@ -39,6 +39,12 @@ def test_a_cut_path_is_a_ticket_that_names_location_and_service(every):
     assert story.titles() == ["TICKET az2 cannot reach shop: HTTP 500", "RESOLVED shop from az2: back"]
 
 
+def test_services_that_one_location_loses_one_after_another_share_a_ticket():
+    story = started(5)
+    story.run(120, lambda probe: probe.location == "az2" and probe.second >= (60 if probe.service == "shop" else 80))
+    assert story.titles() == ["TICKET az2 cannot reach blog and shop: HTTP 500"]
+
+
 @TIMINGS
 def test_a_quorum_above_the_reporting_locations_still_pages(every):
     story = started(every, {"quorum": 3})

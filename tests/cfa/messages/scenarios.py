@@ -271,7 +271,7 @@ def locations() -> Scenarios:
     yield after(40, "location back", "az2", is_running=True)
     yield after(80, "location outdated", "az1", digest="old")
     yield after(80, "location's file differs", "az3", digest="old")
-    yield after(80, "location's clock", "az1", clock_offset=-95.0)
+    yield after(110, "location's clock", "az1", clock_offset=-95.0)
     yield after(80, "location untrusted", "az3", faults=("loop_lag",))
     secret = UnusableCheck(check="blog", reason="secret_missing", detail="the variable BLOG_TOKEN is not set")
     yield after(80, "check unusable", "az2", unusable=(secret,))
