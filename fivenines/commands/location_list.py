@@ -90,10 +90,10 @@ def _row(location: LocationStatus, now: float) -> tuple[str, ...]:
 
 
 def _notes(location: LocationStatus) -> list[str]:
-    name, texts = location.name, [problem.text for problem in location.problems]
-    if location.state == "waiting" and location.joined and not texts:
-        texts = [f"no canary has joined yet. For a new join command: fivenines locations add {name} --replace"]
-    return [text if text.startswith(name) else f"{name}: {text}" for text in texts]
+    if location.state == "waiting" and location.joined and not location.problems:
+        name = location.name
+        return [f"No canary has joined {name} yet. For a new join command: fivenines locations add {name} --replace"]
+    return [problem.text for problem in location.problems]
 
 
 def _align(rows: list[tuple[str, ...]]) -> list[str]:

@@ -1,7 +1,7 @@
 """Wait for the canaries of other locations to apply a reload, and describe the result (shell)."""
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 import msgspec
@@ -9,7 +9,7 @@ import msgspec
 from fivenines.clients.alarm_engine import EngineUnreachable
 from fivenines.commands.location_list import read_fleet
 from fivenines.config import ConfigError, load
-from fivenines.embedded.resolved import FOR_COMMANDS
+from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.fleet import Fleet, LocationStatus
 
@@ -47,6 +47,7 @@ def wait_for_rollout(path: Path | None, state_dir: Path | None, processes: Colle
     has_others = len(inventory.locations) > 1 if "cfa" in processes else bool(inventory.joined)
     if not has_others or {"up", "cfa", "gateway"}.isdisjoint(processes):
         return None
+    digests = read_resolved(config).cfa.inventory.digests if config.cfa.pair else None
     deadline = time.monotonic() + WAIT_SECONDS
     while True:
         try:
@@ -54,15 +55,22 @@ def wait_for_rollout(path: Path | None, state_dir: Path | None, processes: Colle
         except EngineUnreachable as error:
             rollout, settled = Rollout(error=str(error)), False
         else:
-            rollout = summarize(fleet)
-            settled = all(location.up_to_date or location.state in _ABSENT for location in fleet.locations)
+            rollout = summarize(fleet, digests)
+            settled = rollout.error is not None or all(
+                location.up_to_date or location.state in _ABSENT for location in fleet.locations
+            )
         if settled or time.monotonic() >= deadline:
             return rollout
         time.sleep(POLL_SECONDS)
 
 
-def summarize(fleet: Fleet) -> Rollout:
-    """Sort the locations by whether they run the centre's configuration."""
+def summarize(fleet: Fleet, digests: Mapping[str, str] | None = None) -> Rollout:
+    """Sort the locations by whether they run the centre's configuration.
+
+    ``digests`` are this machine's, if ``fleet`` may come from the other machine of a pair.
+    """
+    if digests is not None and fleet.digests != digests:
+        return Rollout(error="The other machine of the pair has other settings; copy the file, and reload there too.")
     rollout = Rollout()
     for location in fleet.locations:
         if location.state in _ABSENT or not location.up_to_date:

@@ -68,8 +68,12 @@ class LocationStatus(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Fleet(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of ``GET /v1/locations``. ``unwatched`` names the checks that no location runs."""
+    """The response of ``GET /v1/locations``. ``unwatched`` names the checks that no location runs.
+
+    ``digests`` identify the configuration of each location that ``up_to_date`` refers to.
+    """
 
     at: float
     locations: tuple[LocationStatus, ...]
     unwatched: tuple[str, ...] = ()
+    digests: dict[str, str] = {}

@@ -86,6 +86,12 @@ def test_a_joined_canary_outlives_either_machine(tmp_path):
         canary = far.spawn("join", added["url"], "--token", added["token"])
         until(lambda: second.states().get("far") == "ok")
 
+        services["blog"] = {"url": shop.url("/blog"), "from": "far"}
+        for machine in (first, second):
+            machine.configure((first, second), str(token), services=services, notify=[{"webhook": hook.url()}])
+            machine.run("config", "reload")
+        until(lambda: "far" in second.run("config", "reload")["canaries"]["applied"])
+
         first.crash()
         second.run("locations", "add", "later")
         shop.status = 500

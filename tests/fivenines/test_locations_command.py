@@ -5,6 +5,7 @@ import json
 import time
 from pathlib import Path
 
+import msgspec
 import pytest
 from typer.testing import CliRunner
 
@@ -177,3 +178,10 @@ def test_up_says_if_joined_locations_have_no_port(capsys):
     assert "far cannot report" in capsys.readouterr().out
     _print_welcome(load(None), ListenAddress("::1", 9443))
     assert "join at https://[::1]:9443" in capsys.readouterr().out
+
+
+def test_canaries_that_match_the_other_machines_old_file_have_not_applied_the_change():
+    fleet = msgspec.structs.replace(FLEET, digests={"az1": "old"})
+    assert summarize(fleet, {"az1": "old"}).applied == ["az1"]
+    assert summarize(fleet, {"az1": "new"}).applied == []
+    assert "reload there too" in str(summarize(fleet, {"az1": "new"}))

@@ -22,7 +22,8 @@ def fleet_status(detector: FleetDetector, inventory: Inventory, at: float) -> Fl
         if problem.reason not in _TRANSIENT or detector.lasted(problem, at) >= SETTLE_SECONDS:
             problems[problem.location].append(problem)
     locations = (_status(detector, name, problems[name], at, name in inventory.joined) for name in inventory.locations)
-    return Fleet(at=at, locations=tuple(locations), unwatched=tuple(detector.assessment.unwatched(at)))
+    unwatched = tuple(detector.assessment.unwatched(at))
+    return Fleet(at=at, locations=tuple(locations), unwatched=unwatched, digests=dict(inventory.digests))
 
 
 def _status(detector: FleetDetector, name: str, problems: Sequence[Problem], at: float, joined: bool) -> LocationStatus:
