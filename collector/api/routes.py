@@ -16,6 +16,7 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.registry import Collector
 
 from collector.api import parameters as query
+from collector.api.backlogs import BacklogQueue
 from collector.api.confirmations import ConfirmationApi
 from collector.api.counters import CountersApi
 from collector.api.http import make_expect_handler, render_metrics
@@ -41,7 +42,7 @@ from fivenines_core.wire.series import TargetState
 logger = logging.getLogger("collector")
 
 _BIG_BODY_BYTES = 64 * 1024
-"""A larger body is decoded on another thread, so that the event loop keeps serving other requests."""
+"""A larger body waits for its turn and is decoded on another thread, so that the event loop keeps serving requests."""
 
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
 
@@ -89,6 +90,7 @@ class CollectorApi:
         self._body_seconds = body_seconds
         self._clock = clock
         self._feed_polled_at: float | None = None
+        self._backlogs = BacklogQueue(self._ingest_big_body)
         self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def build_application(self) -> web.Application:
@@ -110,7 +112,11 @@ class CollectorApi:
         LeaseApi(may_write=self._access.may_write).add_routes(application.router)
         application.router.add_get("/ready", self._get_ready)
         application.router.add_get("/metrics", self._get_metrics)
+        application.on_cleanup.append(self._drop_backlogs)
         return application
+
+    async def _drop_backlogs(self, _application: web.Application) -> None:
+        self._backlogs.drop_all()
 
     # --- middleware ---------------------------------------------------------------------------------------------------
 
@@ -170,15 +176,23 @@ class CollectorApi:
 
     async def ingest_batch(self, body: bytes) -> Stored | Duplicate:
         """Decode, validate and store a batch, durable on return; raises :class:`RejectedError`."""
-        batch = (
-            await asyncio.to_thread(self._decode_and_check, body)
-            if len(body) > _BIG_BODY_BYTES
-            else self._decode_and_check(body)
-        )
-        result = await self._write(batch, len(body))
+        if len(body) > _BIG_BODY_BYTES:
+            result = await self._backlogs.ingest(body)
+        else:
+            result = await self._store(self._decode_and_check(body), len(body))
+        if isinstance(result, Duplicate):
+            self._metrics.count_duplicate()
+        return result
+
+    async def _ingest_big_body(self, body: bytes) -> Stored | Duplicate:
+        return await self._store(await asyncio.to_thread(self._decode_and_check, body), len(body))
+
+    async def _store(self, batch: Batch, size: int) -> Stored | Duplicate:
+        result = await self._write(batch, size)
         if isinstance(result, RejectedError):
             raise result
-        self._metrics.count_batch(batch, result)
+        if isinstance(result, Stored):
+            self._metrics.count_batch(batch, result)
         return result
 
     async def _write(self, batch: Batch, size: int) -> WriteResult:

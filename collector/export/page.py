@@ -7,6 +7,7 @@ Each outcome counter has an exemplar with the request id of its latest failure. 
 request OpenMetrics.
 """
 
+import logging
 from collections.abc import Iterator
 
 from prometheus_client.core import CounterMetricFamily, Exemplar, HistogramMetricFamily, Metric
@@ -17,6 +18,8 @@ from collector.ingest.submission import ScrapeSubmission, Submission
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import Reading
+
+logger = logging.getLogger("collector")
 
 _ID_MAX = 100
 """The maximum length of a request id. An exemplar's labels may have 128 characters in total."""
@@ -31,6 +34,16 @@ class TotalsCollector(Collector):
 
     def record(self, submission: Submission, at: float) -> None:
         """Count a submission that has been stored durably. ``at`` is its arrival time in epoch seconds."""
+        had_overflow = self.totals.overflow
+        self._count(submission, at)
+        if self.totals.overflow and not had_overflow:
+            logger.warning(
+                "more than %d combinations of check and location: the collector's /metrics and remote write count the "
+                "rest as _other; alerts, the console and reports are not affected",
+                self.totals.cells_max,
+            )
+
+    def _count(self, submission: Submission, at: float) -> None:
         if isinstance(submission, ScrapeSubmission):
             self.totals.add_readings(submission.readings, recused=False)
             return

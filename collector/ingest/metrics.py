@@ -69,10 +69,14 @@ class Metrics:
     def count_batch(self, batch: Batch, result: Stored | Duplicate) -> None:
         """Count a batch as accepted or as a duplicate."""
         if isinstance(result, Duplicate):
-            self.batches.labels("duplicate").inc()
+            self.count_duplicate()
         else:
             self.batches.labels("accepted").inc()
             self.readings.inc(len(batch.readings))
+
+    def count_duplicate(self) -> None:
+        """Count a batch that was received before."""
+        self.batches.labels("duplicate").inc()
 
     def record_commit(self, seconds: float, batches: int) -> None:
         """Record the duration of one commit and the number of batches in it."""

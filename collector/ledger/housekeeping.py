@@ -23,6 +23,10 @@ RESEAL_SECONDS = 60.0
 """Late data is gathered for this long before it is sealed into a new version."""
 DELETE_BATCH_ROWS = 500
 """The number of rows deleted at a time, so that the writer is never blocked for long."""
+SUMMARY_BATCH_SERIES = 1_000
+"""The number of new series that are prepared for sealing at a time, for the same reason."""
+DELETE_BATCHES_PER_ROUND = 20
+"""Enough to delete rows faster than a collector can take them in."""
 
 STREAM_SECONDS = 86400.0
 """The retention of the last point of a metric stream that has stopped."""
@@ -88,17 +92,25 @@ class Housekeeper:
     async def _run_round(self, at: float) -> None:
         if not self._writer.status.healthy:
             await self._writer.retry_storage()
+        while await self._writer.work(prepare_summaries):
+            pass
         await self._seal(at)
-        await self._writer.work(
-            partial(delete_expired, config=self._config, at=self._retention_clock.now(at, time.monotonic()))
-        )
+        delete = partial(delete_expired, config=self._config, at=self._retention_clock.now(at, time.monotonic()))
+        for _ in range(DELETE_BATCHES_PER_ROUND):
+            if await self._writer.work(delete) < DELETE_BATCH_ROWS:
+                break
 
     async def _seal(self, at: float) -> None:
-        """Seal the due intervals one at a time, so that batches are written in between."""
+        """Seal the due intervals one at a time, so that batches are written in between.
+
+        Each is sealed at most once, because a backlog that is still arriving reopens it at once.
+        """
         reopened = at - self._resealed_at >= RESEAL_SECONDS
         work = partial(Ledger.seal, at=at, after_seconds=self._config.seal_after_seconds, reopened=reopened)
-        while sealed := await self._writer.work(work):
+        since = 0
+        while sealed := await self._writer.work(partial(work, since=since)):
             for start, version in sealed:
+                since = start + 1
                 self._metrics.sealed.labels("first" if version == 1 else "reopened").inc()
                 logger.info("interval %d sealed as version %d", start, version)
                 if version == 1:
@@ -114,6 +126,15 @@ class Housekeeper:
         while filled := await self._writer.work(partial(Ledger.fill_gaps, since=self._gaps_since, at=at)):
             self._metrics.sealed.labels("empty").inc(filled)
         self._gaps_since = None
+
+
+def prepare_summaries(ledger: Ledger) -> bool:
+    """Do a part of the next sealing's work if there are many new series; return whether there were."""
+    if ledger.series_registry.unmapped_count < SUMMARY_BATCH_SERIES:
+        return False
+    with ledger.transaction():
+        ledger.series_registry.map_next(SUMMARY_BATCH_SERIES)
+    return True
 
 
 def delete_expired(ledger: Ledger, *, config: CollectorConfig, at: float) -> int:

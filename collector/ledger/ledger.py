@@ -251,13 +251,17 @@ class Ledger:
 
     # --- sealing ----------------------------------------------------------------------------------------------------------
 
-    def seal(self, *, at: float, after_seconds: float, reopened: bool, limit: int = 1) -> list[tuple[int, int]]:
+    def seal(
+        self, *, at: float, after_seconds: float, reopened: bool, limit: int = 1, since: int = 0
+    ) -> list[tuple[int, int]]:
         """Seal the intervals that ended at least ``after_seconds`` ago, and return ``(start, version)`` of each.
 
         If ``reopened`` is true, sealed intervals that have received late data get a new version too. At most ``limit``
-        intervals are sealed, each in its own transaction, so that incoming batches do not wait long.
+        intervals are sealed, each in its own transaction, so that incoming batches do not wait long. Intervals that
+        start before ``since`` are left alone.
         """
-        due = self.sealer.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)[:limit]
+        due = self.sealer.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)
+        due = [interval for interval in due if interval[0] >= since][:limit]
         for start, version, cause in due:
             with self.transaction():
                 self._publish_exclusion_changes(self.sealer.seal(start, version, at, cause), at)

@@ -58,7 +58,17 @@ class SeriesRegistry:
         A summary series is the same series with its finest dimensions left blank (:mod:`collector.ledger.rollup`).
         Missing ones are inserted, so call this within a transaction.
         """
-        while len(self._summary_ids) <= len(self._series):
-            new_ids = [self.intern(to_summary_series(series)) for series in self._series[len(self._summary_ids) - 1 :]]
-            self._summary_ids = np.concatenate([self._summary_ids, np.array(new_ids, dtype=np.int64)])
+        while self.unmapped_count:
+            self.map_next(self.unmapped_count)
         return self._summary_ids
+
+    @property
+    def unmapped_count(self) -> int:
+        """The number of series whose summary series has not been looked up yet."""
+        return len(self._series) - len(self._summary_ids) + 1
+
+    def map_next(self, count: int) -> None:
+        """Look up or insert the summary series of the next ``count`` series; call this within a transaction."""
+        first = len(self._summary_ids) - 1
+        new_ids = [self.intern(to_summary_series(series)) for series in self._series[first : first + count]]
+        self._summary_ids = np.concatenate([self._summary_ids, np.array(new_ids, dtype=np.int64)])

@@ -65,14 +65,17 @@ class WriteThread(Generic[J]):
         self._group_max, self._bytes_max = group_max, bytes_max
         self._jobs: deque[J] = deque()
         self._writing: asyncio.Future[None] | None = None
+        self._timer: asyncio.TimerHandle | None = None
         self._feed_grew = asyncio.Event()
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=f"{name}-writer")
 
-    async def put(self, job: J) -> Any:
-        """Queue a job and return its result."""
+    async def put(self, job: J, wait_seconds: float = 0.0) -> Any:
+        """Queue a job and return its result. An idle thread waits up to ``wait_seconds`` for further jobs."""
         self._jobs.append(job)
-        if self._writing is None:
+        if self._writing is None and not wait_seconds:
             self._start_next_group()
+        elif self._writing is None and self._timer is None:
+            self._timer = self.loop.call_later(wait_seconds, self._start_next_group)
         return await job.future
 
     async def wait_for_entry(self, after: int) -> None:
@@ -82,12 +85,17 @@ class WriteThread(Generic[J]):
 
     async def close(self) -> None:
         """Finish the queued jobs, then stop the thread."""
+        if self._timer is not None:
+            self._start_next_group()
         while self._writing is not None:
             await asyncio.wait([self._writing])
         await asyncio.to_thread(self._thread.shutdown)
 
     def _start_next_group(self, _written: object = None) -> None:
         """Pass the thread all jobs that were queued while it was writing, up to the limits."""
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
         group: list[J] = []
         size = 0
         while self._jobs and len(group) < self._group_max and size < self._bytes_max:

@@ -16,7 +16,9 @@ from collector.ingest.batch import RejectedError
 from collector.ingest.submission import CustomerSubmission, LedgerInput, Stored, Submission, WriteResult
 from collector.ledger.file import LedgerError
 from collector.ledger.ledger import Ledger
+from collector.ledger.pacing import CommitPacer
 from collector.ledger.write_thread import WriterStatus, WriteThread
+from fivenines_core.wire.codec import Batch
 
 logger = logging.getLogger("collector")
 
@@ -63,6 +65,7 @@ class LedgerWriter:
         self._waiting = 0
         self._waiting_bytes = 0
         self._broken = False
+        self._pacer = CommitPacer()
         self.status = LedgerWriterStatus(newest=ledger.newest, received_at=ledger.received_at)
         self._thread = WriteThread[_LedgerJob](
             "ledger", self.status, self._run_jobs, group_max=GROUP_MAX, bytes_max=WAITING_BYTES_MAX
@@ -76,7 +79,8 @@ class LedgerWriter:
         if self._waiting >= WAITING_MAX or self._waiting_bytes + size > WAITING_BYTES_MAX:
             raise BusyError
         job = _LedgerJob(self._thread.loop.create_future(), submission=submission, size=size)
-        return cast("WriteResult", await self._put(job))
+        wait = self._pacer.wait_seconds(submission, self._thread.loop.time()) if isinstance(submission, Batch) else 0.0
+        return cast("WriteResult", await self._put(job, wait))
 
     async def work(self, work: Callable[[Ledger], T]) -> T:
         """Run ``work`` between two groups, on the writer's thread; raises :class:`StorageUnavailableError`."""
@@ -95,11 +99,11 @@ class LedgerWriter:
         """Finish the pending writes, then stop the thread."""
         await self._thread.close()
 
-    async def _put(self, job: _LedgerJob) -> Any:
+    async def _put(self, job: _LedgerJob, wait_seconds: float = 0.0) -> Any:
         self._waiting += 1
         self._waiting_bytes += job.size
         job.future.add_done_callback(lambda _: self._on_job_done(job))
-        return await self._thread.put(job)
+        return await self._thread.put(job, wait_seconds)
 
     def _on_job_done(self, job: _LedgerJob) -> None:
         self._waiting -= 1

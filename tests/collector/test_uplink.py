@@ -199,8 +199,7 @@ def test_a_restart_of_the_collector_during_the_cut(
     batches, stored = list(arrivals(failing(), zones=ZONES[1:])), []
     for after_restart in (False, True):
         with contextlib.closing(Ledger(tmp_path)) as ledger:
-            for batch in batches:
-                if (batch.sent_at > START + 76) == after_restart:
-                    stored.append(ledger.apply([batch], at=batch.sent_at)[0].batch)
+            due = [batch for batch in batches if (batch.sent_at > START + 76) == after_restart]
+            stored += [ledger.apply([batch], at=batch.sent_at)[0].batch for batch in due]
     assert sum(len(each.failures) for batch in stored for each in batch.readings) == failures
     assert sum(row.count for batch in stored for row in batch.unobserved) == 24 - failures
