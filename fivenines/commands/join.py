@@ -11,7 +11,7 @@ from canary.config.names import host_and_port
 from canary.joined_process import permissions_of
 from canary.joining.addresses import centre_url
 from canary.joining.centre import Centre
-from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membership
+from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membership, Status
 from canary.joining.gateway_link import Unreachable
 from fivenines.commands.command_table import DEFAULT_STATE_DIR
 from fivenines.commands.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
@@ -168,5 +168,6 @@ def _first_contact(folder: JoinedFolder, membership: Membership, *, may_wait: bo
             ) from error
     contact = centre.last_contact()
     folder.save_last_contact(contact)
+    folder.save_status(Status())
     if contact.assignment is not None:
         say(f"joined as {contact.assignment.location}")

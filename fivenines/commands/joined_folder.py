@@ -54,9 +54,11 @@ def status(
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
     try:
         url, is_running, saved = _membership(folder).url, folder.is_running(), folder.status()
+        assignment = folder.last_contact().assignment
     except (JoinError, OSError) as error:
         fail(f"fivenines status: {error}")
-    saved = msgspec.structs.replace(saved, connected=saved.connected and is_running)
+    location = saved.location or (assignment.location if assignment else None)
+    saved = msgspec.structs.replace(saved, location=location, connected=saved.connected and is_running)
     if as_json:
         print_json({"url": url, "running": is_running} | msgspec.to_builtins(saved))
     else:
