@@ -27,7 +27,7 @@ _REQUIRED_AND_OPTIONAL_FIELDS: dict[str, tuple[frozenset[str], frozenset[str]]] 
 class RolePlace(BaseModel):
     """All components with a role in one zone, or in the entire region if ``zone`` is omitted."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     zone: str | None = None
     role: Literal["router", "node", "memds", "canary"] | None = None
@@ -36,7 +36,7 @@ class RolePlace(BaseModel):
 class Fault(BaseModel):
     """One fault to inject into a canary process. Null fields count as omitted."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
+    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True, defer_build=True)
 
     kind: Kind
     canary: str | None = None
@@ -71,7 +71,7 @@ class Fault(BaseModel):
 class Installation(BaseModel):
     """The body of ``POST /faults``: a fault and the id to install it under."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     id: str = Field(min_length=1, max_length=200)
     fault: Fault

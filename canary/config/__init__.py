@@ -23,7 +23,7 @@ Seconds = Annotated[float, Field(gt=0)]
 class Frozen(BaseModel):
     """Base of the configuration models, which are read once and never changed."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
 class EndpointConfig(LocationChoice):

@@ -60,7 +60,7 @@ def _normalize_ip(value: object) -> object:
 class IpSettings(BaseModel):
     """The choice between IPv4 and IPv6."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     ip: Annotated[IpChoice, BeforeValidator(_normalize_ip)] | None = Field(
         None,

@@ -20,7 +20,7 @@ Locations = Annotated[tuple[str, ...], BeforeValidator(parse_locations, json_sch
 class LocationChoice(BaseModel):
     """The locations from which something is probed."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid", serialize_by_alias=True)
+    model_config = ConfigDict(frozen=True, extra="forbid", serialize_by_alias=True, defer_build=True)
 
     locations: Locations | None = Field(
         None, alias="from", description="The location, or list of locations, to probe from. Defaults to all."

@@ -11,7 +11,7 @@ from fivenines_core.io.nats_access import NatsAccess
 class SpoolConfig(BaseModel):
     """The spool, which holds results until a collector has acknowledged them."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     dir: Path | None = Field(
         Path(".fivenines/canary"),
@@ -42,7 +42,7 @@ class SpoolConfig(BaseModel):
 class CollectorTlsConfig(BaseModel):
     """TLS for https collectors: the CA that verifies them, and the canary's client certificate."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     ca_file: Path | None = Field(
         None, description="The CA file that verifies the collectors' certificates. Defaults to the system's CAs."

@@ -72,7 +72,7 @@ def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permiss
             services, locations=(location,), joined=(location,), digests={location: assignment.digest}
         ),
     }
-    return AppliedAssignment(CanarySection().model_copy(update=builder.settings | own), tuple(builder.unusable))
+    return AppliedAssignment(CanarySection.model_construct(**builder.settings | own), tuple(builder.unusable))
 
 
 class _Builder:

@@ -1,5 +1,7 @@
 """The ``dns`` check: one query to one name server (shell)."""
 
+# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
+
 import asyncio
 import random
 import socket
@@ -9,11 +11,6 @@ from time import monotonic
 from typing import Any, Literal, Self
 from urllib.parse import urlsplit
 
-import dns.exception
-import dns.flags
-import dns.message
-import dns.resolver
-import dns.reversename
 from pydantic import Field, model_validator
 
 from canary.client.connection import open_stream, open_tcp
@@ -67,6 +64,8 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
 
     @model_validator(mode="after")
     def _check_name(self) -> Self:
+        import dns.exception
+
         try:
             _ = self._message
         except dns.exception.DNSException as error:
@@ -98,6 +97,10 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
     @cached_property
     def _message(self) -> bytes:
         """The query without its id."""
+        import dns.flags
+        import dns.message
+        import dns.reversename
+
         name = dns.reversename.from_address(self.query) if self.type == "PTR" and is_address(self.query) else self.query
         flags = dns.flags.RD if self.recursion else 0
         return dns.message.make_query(name, self.type, self.query_class, id=0, flags=flags).to_wire()[2:]
@@ -165,6 +168,8 @@ async def _exchange_udp(query: bytes, ip: str, port: int) -> bytes:
 
 
 def _system_name_server() -> str:
+    import dns.resolver
+
     try:
         return str(dns.resolver.get_default_resolver().nameservers[0])
     except dns.resolver.NoResolverConfiguration as error:

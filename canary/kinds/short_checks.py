@@ -29,7 +29,7 @@ SHARED_OPTIONS = ("excerpt", "follow", "ip", "proxy", "verify", "min_days")
 class ShortCheck(BaseModel):
     """A check in shorthand. Any canary.checks setting for its kind may be added."""
 
-    model_config = ConfigDict(extra="allow")
+    model_config = ConfigDict(extra="allow", defer_build=True)
 
     url: str | None = Field(
         None, description=f"The target to check: {', '.join(kind.example for kind in KINDS.values() if kind.schemes)}."

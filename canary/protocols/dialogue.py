@@ -33,7 +33,7 @@ BytesPattern = Annotated[Pattern, AfterValidator(_validate_bytes_pattern)]
 class TalkStep(BaseModel):
     """One step of a dialogue. It sends, then waits for what it expects, then starts TLS; each part is optional."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     send: str | None = Field(
         None,

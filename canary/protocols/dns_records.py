@@ -1,25 +1,27 @@
 """The expectations on a DNS response: its code, its records, and patterns on them (pure)."""
 
+# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
+
 import re
 from collections.abc import Sequence
-from typing import Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal
 
-import dns.exception
-import dns.message
-import dns.rcode
-import dns.rdata
-import dns.rdataclass
-import dns.rdatatype
-import dns.rrset
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
 
 from canary.config.checks import Pattern
+
+if TYPE_CHECKING:
+    from dns.message import Message
+    from dns.rrset import RRset
 
 Rcode = Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED", "FORMERR", "NOTIMP", "NOTAUTH"]
 _RCODE_REASONS = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
 
 
 def _normalize_type(text: str) -> str:
+    import dns.exception
+    import dns.rdatatype
+
     try:
         number = dns.rdatatype.from_text(text)
     except (dns.exception.DNSException, ValueError):
@@ -39,14 +41,17 @@ _Patterns = Annotated[tuple[Pattern, ...], BeforeValidator(_as_list, json_schema
 class RecordPatterns(BaseModel):
     """Regular expressions for the records of one section, each written as NAME, TTL, CLASS, TYPE and DATA with tabs."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     all: _Patterns = Field((), description="There must be a record, and every record must match each of these.")
     any: _Patterns = Field((), description="Each of these must match at least one record.")
     none: _Patterns = Field((), description="No record may match any of these.")
 
-    def problem(self, section: Sequence[dns.rrset.RRset]) -> str | None:
+    def problem(self, section: "Sequence[RRset]") -> str | None:
         """Describe the first pattern that the section violates."""
+        import dns.rdataclass
+        import dns.rdatatype
+
         records = [
             f"{rrset.name}\t{rrset.ttl}\t{dns.rdataclass.to_text(rrset.rdclass)}\t"
             f"{dns.rdatatype.to_text(rrset.rdtype)}\t{record}"
@@ -71,7 +76,7 @@ def _type_and_data(record: str) -> str:
 class DnsExpectations(BaseModel):
     """The type of a query, and what its response must be."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     type: Annotated[str, AfterValidator(_normalize_type)] = Field(
         "A", description="The record type, such as A, AAAA, CNAME, MX, NS, PTR, SOA, SRV, TXT, CAA or ANY."
@@ -92,6 +97,10 @@ class DnsExpectations(BaseModel):
 
     def problem(self, wire: bytes) -> tuple[str, str] | None:
         """Return the reason code and detail of the first unmet expectation, or None."""
+        import dns.exception
+        import dns.message
+        import dns.rcode
+
         try:
             message = dns.message.from_wire(wire, ignore_trailing=True, one_rr_per_rrset=True)
         except (dns.exception.DNSException, ValueError) as error:
@@ -102,7 +111,9 @@ class DnsExpectations(BaseModel):
             return _RCODE_REASONS.get(rcode, "dns_wrong_rcode"), f"{rcode}, expected {' or '.join(accepted)}"
         return self._records_problem(message, rcode) or self._patterns_problem(message)
 
-    def _records_problem(self, message: dns.message.Message, rcode: str) -> tuple[str, str] | None:
+    def _records_problem(self, message: "Message", rcode: str) -> tuple[str, str] | None:
+        import dns.rdatatype
+
         rrsets = (rrset for rrset in message.answer if self.type in ("ANY", dns.rdatatype.to_text(rrset.rdtype)))
         actual = {record.to_text().lower() for rrset in rrsets for record in rrset}
         wanted = {self._canonical(text) for text in self.expect_answers}
@@ -115,7 +126,7 @@ class DnsExpectations(BaseModel):
             return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
         return None
 
-    def _patterns_problem(self, message: dns.message.Message) -> tuple[str, str] | None:
+    def _patterns_problem(self, message: "Message") -> tuple[str, str] | None:
         for patterns, section, prefix in (
             (self.answers, message.answer, ""),
             (self.authority, message.authority, "authority: "),
@@ -127,6 +138,10 @@ class DnsExpectations(BaseModel):
 
     def _canonical(self, text: str) -> str:
         """Normalize a record to dnspython's spelling, in lower case. Text that is not a record is only lower-cased."""
+        import dns.exception
+        import dns.rdata
+        import dns.rdataclass
+
         try:
             return str(dns.rdata.from_text(dns.rdataclass.IN, self.type, text)).lower()
         except (dns.exception.DNSException, ValueError):

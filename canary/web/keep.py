@@ -20,7 +20,7 @@ _CHARACTER_REFERENCE = re.compile(r"&#?\w+;")
 class Source(BaseModel):
     """The place of a value in a response."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     path: JsonPath | None = Field(None, description="A path in the JSON response, such as items[0].id.")
     header: HeaderName | None = Field(None, description="The name of a response header.")

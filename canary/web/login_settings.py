@@ -27,7 +27,7 @@ Secret = Annotated[Line, Field(min_length=1)]
 class OAuth2(BaseModel):
     """The client credentials with which a check gets its bearer token (RFC 6749, section 4.4)."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     token_url: HttpUrl = Field(description="The URL of the token endpoint.")
     client_id: Line = Field(min_length=1)
@@ -48,7 +48,7 @@ class OAuth2(BaseModel):
 class LoginSettings(BaseModel):
     """The headers and the login of a request, or of all steps of a journey."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     headers: dict[Line, Line] = Field({}, max_length=50)
     header_files: dict[Line, Path] = Field(

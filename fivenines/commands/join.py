@@ -16,7 +16,7 @@ from canary.joining.gateway_link import Unreachable
 from fivenines.commands.command_table import DEFAULT_STATE_DIR
 from fivenines.commands.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
 from fivenines.commands.output import fail
-from fivenines.embedded.runtime import run
+from fivenines.embedded.runtime import keep_heap_small, run
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.join_token import JoinToken
 
@@ -158,6 +158,7 @@ def _first_contact(folder: JoinedFolder, membership: Membership, *, may_wait: bo
 
     A container may start before its centre, so with ``may_wait`` an unreachable centre is left to the running canary.
     """
+    keep_heap_small()
     centre = Centre(membership, LastContact(), os.environ, say)
     try:
         run(centre.contact_once())

@@ -16,7 +16,7 @@ from canary.joining.announcements import count_checks, describe_clock, describe_
 from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from fivenines.commands.command_table import DEFAULT_STATE_DIR
 from fivenines.commands.output import FINDING, JsonOption, fail, first_cause, print_json
-from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
+from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
 from fivenines_core.model.plain_text import one_line
 
 CONFIG_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
@@ -70,6 +70,7 @@ def run_canary(folder: JoinedFolder, membership: Membership) -> None:
     """Run the canary of a locked folder until SIGINT or SIGTERM."""
     for name in TOKEN_VARIABLES:  # checks inherit the environment, and the centre may name any variable in it
         os.environ.pop(name, None)
+    keep_heap_small()
     configure_logging(default_level="WARNING")
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
     canary = JoinedCanary(folder, membership, os.environ, say)

@@ -12,6 +12,8 @@ from typing import Any
 
 from fivenines_core.model.masking import without_secrets
 
+_M_MMAP_THRESHOLD, _M_ARENA_MAX = -3, -8
+
 
 async def run_until_stopped(make_coroutine: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
     """Run ``make()`` until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
@@ -35,6 +37,19 @@ def tune_gc() -> None:
     gc.collect()
     gc.freeze()
     gc.set_threshold(2000, 20, 50)
+
+
+def keep_heap_small() -> None:
+    """Make glibc return large buffers to the system, and use one heap for all threads. Call it before any thread starts.
+
+    By default, the buffers of a burst of TLS connections stay resident for good (mallopt(3)).
+    """
+    import ctypes  # noqa: PLC0415
+
+    with contextlib.suppress(AttributeError, OSError):  # another C library
+        mallopt = ctypes.CDLL(None).mallopt
+        mallopt(_M_ARENA_MAX, 1)
+        mallopt(_M_MMAP_THRESHOLD, 128 * 1024)
 
 
 def run(work: Coroutine[Any, Any, None]) -> None:

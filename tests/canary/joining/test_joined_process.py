@@ -14,7 +14,7 @@ from collector.gateway import routes
 from fivenines_core.wire.assignment import GatewayAddress
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.canary.joining.scene import assign, counts, joined, reports, token_of
-from tests.canary.world import collector_server, store_server
+from tests.canary.world import ADDRESSES, collector_server, store_server
 from tests.collector.gateway.centre import Centre, until
 from tests.ports import free_port
 from tests.site import site
@@ -163,7 +163,7 @@ async def test_two_hosts_of_a_location_probe_a_table_that_is_added_later(scene):
     async with store_server() as store, scene.centre.running(), scene.canary("one"), scene.canary("two"):
         await until(lambda: len({batch.host for batch in scene.collector.batches}) == 2)
         for table in ("first", "second"):
-            services = {table: {"dynamodb": f"http://127.0.0.1:{store.port}"}}
+            services = {table: {"dynamodb": f"http://{ADDRESSES[0]}:{store.port}"}}
             assign(scene.centre, services, canary={"cadence_seconds": 0.5, "deadline_seconds": 30})
 
             def writers(table=table):
