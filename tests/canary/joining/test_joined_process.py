@@ -176,7 +176,7 @@ async def test_two_hosts_of_a_location_probe_a_table_that_is_added_later(scene):
 
             await until(lambda: len(writers()) == 2)
     assert not [failure for reading in scene.collector.readings() for failure in reading.failures]
-    assert {sort_key.split("/")[1] for _, sort_key in store.items} == writers()
+    assert {sort_key.split("/")[2] for _, sort_key in store.items} == writers()
 
 
 async def test_the_health_port_is_ready_once_checks_run(scene):
