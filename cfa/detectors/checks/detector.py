@@ -24,8 +24,11 @@ from fivenines_core.wire.observation import Connection, Level, Observation, Outc
 from fivenines_core.wire.series import FeedEntry, Reading
 from fivenines_core.wire.steps import decode_steps
 
-SECONDS_PER_MONITOR, MAX_EVALUATION_SECONDS = 0.001, 0.5
-"""The pause between two evaluations grows with the number of failing services, which bounds their cost."""
+SECONDS_PER_MONITOR, MAX_EVALUATION_SECONDS = 0.002, 2.0
+"""The pause between two evaluations grows with the number of failing services, which bounds their cost.
+
+An alert that fires or ends does not wait for it.
+"""
 PRUNE_SECONDS = 600.0
 FEED_GAP_SECONDS = 5.0
 """Canaries report every second, so a longer silence means that they or the collector were away."""
@@ -50,7 +53,9 @@ class CheckDetector:
         self._objective = Objective(config.objectives.default, config.objectives.tables)
         false_pages = config.false_pages_each / max(1, len(config.inventory.services))
         owners = {check: name for name, service in config.inventory.services.items() for check in service.checks}
-        self._environment = Environment(false_pages, config.removed, burn_severity, owners, config.inventory.locations)
+        self._environment = Environment(
+            false_pages, config.removed, burn_severity, owners, frozenset(config.inventory.locations)
+        )
         self.groups = IncidentGroups(
             config.inventory,
             triage,
@@ -81,19 +86,24 @@ class CheckDetector:
             self._environment.watched_since = at if self._reported_at else 0.0
         self._reported_at = at
         readings, has_failures = entry.readings, any(reading.failures for reading in entry.readings)
+        has_news = False
         for reading in sorted(readings, key=lambda reading: reading.at) if has_failures else readings:
             if (subject := subject_of(reading.series)) and not self._placement.excludes(subject.check, entry.zone):
-                self._ingest(subject, reading, entry.host, at)
+                monitor = self.monitor(subject.service)
+                self._ingest(monitor, subject, reading, entry.host, at)
+                has_news = has_news or monitor.has_fired or bool(monitor.ended)
         if at - self._pruned_at >= PRUNE_SECONDS:
             self._prune(at)
-        if at - self._evaluated_at >= min(MAX_EVALUATION_SECONDS, SECONDS_PER_MONITOR * len(self._active)):
+            has_news = True
+        is_due = at - self._evaluated_at >= min(MAX_EVALUATION_SECONDS, SECONDS_PER_MONITOR * len(self._active))
+        if is_due:
             self._evaluated_at = at
             for monitor in self._active.values():
                 monitor.evaluate(at)
-        return self._group(at) if self._active else []
+        return self._group(at) if self._active and (is_due or has_news) else []
 
-    def _ingest(self, subject: Subject, reading: Reading, host: str, at: float) -> None:
-        monitor, is_planned = self.monitor(subject.service), reading.series.level is Level.ATTEMPT
+    def _ingest(self, monitor: ServiceMonitor, subject: Subject, reading: Reading, host: str, at: float) -> None:
+        is_planned = reading.series.level is Level.ATTEMPT
         if reading.failures:
             self.journey_runs.record(subject.check, subject.location, reading.failures, at)
         if successes := reading.counts.get(Outcome.SUCCESS):
@@ -110,7 +120,7 @@ class CheckDetector:
         for name in sorted(self._active):
             monitor = self._active[name]
             ended += monitor.ended
-            monitor.ended = []
+            monitor.ended, monitor.has_fired = [], False
             if monitor.is_quiet:
                 del self._active[name]
         return self.groups.evaluate(self._alerts(), ended, at)

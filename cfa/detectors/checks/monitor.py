@@ -85,13 +85,15 @@ class MonitorState(msgspec.Struct, array_like=True):
 class ServiceMonitor:
     """The state machine of one service. Alerts that have ended collect in ``ended`` until the caller takes them."""
 
-    __slots__ = ("_environment", "_suspects", "ended", "results", "service", "state")
+    __slots__ = ("_environment", "_suspects", "ended", "has_fired", "results", "service", "state")
 
     def __init__(self, service: MonitoredService, environment: Environment, state: MonitorState) -> None:
         self.service, self._environment, self.state = service, environment, state
         self.results = ServiceResults(service, state.checks)
         self._suspects = {key: target for key in state.suspects if (target := self.results.get(key))}
         self.ended: list[Alert] = []
+        self.has_fired = False
+        """Set when an alert fires, until the caller resets it."""
 
     @property
     def is_quiet(self) -> bool:
@@ -154,7 +156,8 @@ class ServiceMonitor:
             if (is_suspect or alert.kind == "chronic") and alert.location in ("", subject.location):
                 alert.counts.add_successes(count, host)
         for address in dict.fromkeys((subject.address or "", "")):
-            if (subject.check, address) in self._suspects:
+            target = self._suspects.get((subject.check, address))
+            if target and ("outage" in state.alerts or not target.is_up_with(subject.location, second)):
                 self._evaluate_target((subject.check, address), now)
             if state.late:
                 state.late.add_success((subject.check, address), subject.location, host, second)
@@ -487,6 +490,7 @@ class ServiceMonitor:
     def _fire(self, alert: Alert, reason: str) -> None:
         alert.reason = reason
         alert.signal(Signal.DUE)
+        self.has_fired = True
         self.update_scope(alert)
         if alert.kind == "outage":
             self.state.recent_results, self.state.isolated = {}, None

@@ -127,6 +127,11 @@ class Target(msgspec.Struct, array_like=True):
         """The time of the latest result from any location."""
         return max((vote.last_at for vote in self.votes.values()), default=0.0)
 
+    def is_up_with(self, location: str, second: float) -> bool:
+        """Return whether the target is up, and a location's success in this second only repeats its vote."""
+        vote = self.votes.get(location)
+        return self.up_since is not None and vote is not None and vote.is_up and vote.up_since < second
+
     def vote_of(self, location: str, host: str) -> Vote:
         """Return a location's vote, creating it if ``host`` gives its first result."""
         vote = self.votes.get(location)
