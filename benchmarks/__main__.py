@@ -28,6 +28,7 @@ from benchmarks import (
     wire_decode,
 )
 from benchmarks.figures import Result
+from benchmarks.locations import live as locations
 
 BENCHMARKS: dict[str, Callable[[], Result]] = {
     "bulk_counters": bulk_counters.run,
@@ -41,6 +42,7 @@ BENCHMARKS: dict[str, Callable[[], Result]] = {
     "console": console.run,
     "ledger_history": ledger_history.run,
     "localization": localization.run,
+    "locations": locations.run,
     "store": store_requests.run,
     "table-engine": table_engine.run,
     "remote-write": remote_write.run,
