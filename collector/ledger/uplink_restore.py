@@ -10,7 +10,7 @@ from fivenines_core.wire.codec import Batch, WireError, decode_feed
 logger = logging.getLogger("collector")
 
 REPLAY_BYTES_MAX = 16 * 1024 * 1024
-"""The amount of the feed's JSON that is read again, in under half a second: 40 seconds of 1,000 results a second."""
+"""The amount of the feed's JSON that is read again, which is about 40 seconds of 1,000 results a second."""
 REPLAY_SECONDS_MAX = 900.0
 
 

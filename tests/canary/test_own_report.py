@@ -38,7 +38,9 @@ def test_a_waiting_report_is_not_displaced_by_newer_health():
 def test_long_texts_fit_the_collectors_limits():
     unusable = [UnusableCheck(check="c" * 999, reason="cannot_prepare", detail="\udcff" + "d" * 9999)] * 50
     report = build_report(CanaryConfig(), "z", "1", unusable)
-    shape.check(encode_batch(Batch(host="h", zone="z", boot="b", sequence=1, sent_at=0, health=replace(HEALTH, report=report))))
+    shape.check(
+        encode_batch(Batch(host="h", zone="z", boot="b", sequence=1, sent_at=0, health=replace(HEALTH, report=report)))
+    )
     assert (report.unusable_count, len(report.unusable)) == (50, 20)
 
 

@@ -14,9 +14,9 @@ from fivenines_core.model.join_token import pin_of
 from fivenines_core.wire.assignment import Assignment, GatewayAddress
 from tests.canary.joining.scene import token_of
 from tests.canary.kinds.connecting import started
-from tests.dashboards.peers import program
 from tests.canary.world import certificate
 from tests.collector.gateway.centre import Centre
+from tests.dashboards.peers import program
 from tests.ports import free_port
 from tests.site import site
 
