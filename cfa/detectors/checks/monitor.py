@@ -176,9 +176,11 @@ class ServiceMonitor:
             if alert.location == subject.location or not (alert.location or effect == "outvoted"):
                 alert.counts.add_failure(failure)
         is_late = not self._is_current(subject.check, at, now)
-        if effect != "outvoted" and (is_late or state.late):
+        # A spool can hold a whole outage that is too recent to be late, and still be over before the next one arrives.
+        was_spooled = at < self._environment.watched_since or self._is_overdue(subject.check, at, now)
+        if effect != "outvoted" and (was_spooled or state.late):
             state.late = state.late or LateResults()
-            state.late.add_failure(failure, self.results, now, is_late=is_late)
+            state.late.add_failure(failure, self.results, now, is_late=was_spooled)
         # The timeouts of an outage still arrive after the successes that ended it.
         is_in_outage = "outage" in state.alerts or at < state.history.recorded_until or self._follows_failure(failure)
         if effect == "starts_run" and failure.is_planned and not (state.isolated or is_in_outage or is_late):
@@ -199,6 +201,10 @@ class ServiceMonitor:
     def _is_current(self, check: str, started_at: float, now: float) -> bool:
         """Return whether a result is news, rather than part of a backlog. Nobody is paged for the past."""
         return now - started_at <= self.results.timing(check).timeout_seconds + BACKFILL_SECONDS
+
+    def _is_overdue(self, check: str, started_at: float, now: float) -> bool:
+        """Return whether a result took longer to arrive than it does from a connected canary."""
+        return now - started_at > self.results.timing(check).timeout_seconds + GRACE_SECONDS
 
     def _is_down_now(self, check: str, target: Target, now: float) -> bool:
         """Return whether a down target has just failed. The other locations' votes hold until their next probes."""

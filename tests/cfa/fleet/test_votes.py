@@ -107,8 +107,8 @@ def test_a_check_whose_only_location_is_silent_is_unknown_and_named(every):
     assert states == ["unknown", "healthy"]
 
 
-def return_one_by_one(story, rule, *, at_once=(), batch=7):
-    """Let the centre be away for five minutes, and deliver each spool in batches, ten seconds after the one before."""
+def return_one_by_one(story, rule, *, at_once=(), batch=7, pause=10):
+    """Let the centre be away for five minutes, and deliver each spool in batches, ``pause`` seconds after the one before."""
     story.set(is_connected=False)
     for name in at_once:
         story.set(name, is_running=False)
@@ -118,7 +118,7 @@ def return_one_by_one(story, rule, *, at_once=(), batch=7):
         while host.spool:
             story.flush(host, batch)
         host.is_connected = host.is_running = True
-        story.run(10, rule)
+        story.run(pause, rule)
     story.run(120, rule)
     story.sent = [sent for sent in story.sent if sent.incident.reason != "no_canary_heard"]
 
@@ -135,6 +135,14 @@ def test_an_outage_while_the_centre_is_away_is_on_record(every, at_once, seen_fr
     assert 100 <= incident.first_failure_at - START <= 100 + every
     assert 260 <= incident.ended_at - START <= 260 + every
     assert set(incident.affected[0].locations) == set(seen_from or story.hosts) - set(at_once)
+
+
+@pytest.mark.parametrize(("within", "since"), [("4s", 344), ("30s", 320)])
+def test_an_outage_just_before_the_centre_returns_is_on_record(within, since):
+    story = started(2, {"within": within})
+    return_one_by_one(story, between(since, since + 5), pause=0)
+    (sent,) = story.sent
+    assert (sent.notify, sent.incident.closed_reason, sent.incident.services) == ("ticket", "learned_late", ("shop",))
 
 
 def test_two_outages_while_the_centre_is_away_are_two_records():
