@@ -165,7 +165,8 @@ def network(folder: Path, *names: str) -> Iterator[list[Machine]]:
 def triggers(world: Machine, severity: str) -> list[dict[str, Any]]:
     """Return the webhook's notifications that announced an incident."""
     posts = map(json.loads, world.read("posts").split("\n")[:-1])
-    return [post for post in posts if post["notify"] == "trigger" and post["incident"]["severity"] == severity]
+    wanted = {"page": "trigger", "ticket": "ticket"}[severity]
+    return [post for post in posts if post["notify"] == wanted and post["status"] == "firing"]
 
 
 def blocks(page: str, heading: str, language: str = "sh") -> list[str]:
