@@ -81,7 +81,7 @@ class Machine:
         self.address = ""
 
     def run(self, script: str) -> str:
-        """What the script prints there; each of its commands must succeed."""
+        """Run a script there, and return its output. Each of its commands must succeed."""
         path = f"{sys.prefix}/bin:{os.environ['PATH']}"
         environment = {"PATH": path, "PYTHONPATH": str(ROOT), "VENV": sys.prefix, "OWN": str(self.folder)}
         enter = ["nsenter", f"--target={self.pid}", "--net", "--mount", "--uts"]
