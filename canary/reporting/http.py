@@ -55,6 +55,7 @@ class HttpTransport:
         self._ready_head = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n"
         self._connection: HttpConnection | None = None
         self._refused_at: dict[str, float] = {}
+        self._last_status = 200
 
     async def offer(self, bound: BoundBatch) -> SendResult:
         """POST the batch. If no connection can be opened, it is certainly not stored."""
@@ -94,10 +95,12 @@ class HttpTransport:
         self._abort()
 
     def _interpret(self, response: Response) -> SendResult:
+        previous, self._last_status = self._last_status, response.status
         if response.status == 200:
             return SendResult.TAKEN
         text = response.body.decode(errors="replace")
-        logger.warning("collector %s answered %d: %.200s", self.name, response.status, text)
+        if response.status != previous or response.status in REJECTION_STATUSES:  # one line for a whole outage
+            logger.warning("collector %s answered %d: %.200s", self.name, response.status, text)
         if response.status in REJECTION_STATUSES:
             return SendResult.REFUSED
         return SendResult.NOT_TAKEN if _error_code(text) in NOT_STORED_ERRORS else SendResult.IN_DOUBT

@@ -17,10 +17,10 @@ from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from fivenines.commands.command_table import DEFAULT_STATE_DIR
 from fivenines.commands.output import FINDING, JsonOption, fail, first_cause, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
+from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 
 CONFIG_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
-TOKEN_VARIABLES = ("FIVENINES_TOKEN", "FIVENINES_TOKEN_FILE")
 
 StateDirOption = Annotated[
     Path | None, typer.Option("--state-dir", help="Directory for the token and unsent results. Default: .fivenines.")

@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from canary.config import CanaryConfig
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.counts import BatchContent
@@ -17,6 +19,7 @@ from fivenines_core.wire.series import Health
 from tests.canary.test_process import free_ports, running
 from tests.canary.world import collector_server
 from tests.collector.samples import make_batch
+from tests.transports.ways import until, way
 
 HEALTH = Health(host="h", zone="z", at=0.0, recused=False)
 REPORT = CanaryReport(version="1", digest="d", checks=1, clock_offset_seconds=0.0)
@@ -52,6 +55,26 @@ async def test_an_older_collector_gets_the_results_without_the_report():
         assert await transport.offer(BoundBatch("", batch, encode_batch(batch))) is SendResult.TAKEN
         await transport.close()
     assert (collector.readings(), collector.batches[0].health) == (list(batch.readings), HEALTH)
+
+
+@pytest.mark.peer
+@pytest.mark.slow
+async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path):
+    batch = make_batch()
+    batch = make_batch(health=replace(HEALTH, host=batch.host, zone=batch.zone, at=batch.sent_at, report=REPORT))
+    async with way("jetstream", tmp_path) as link, link.collector() as client:
+        assert await link.offer(batch) is SendResult.TAKEN
+        entries = []
+
+        async def both_arrived():
+            _, entries[:] = await client.get("/v1/feed?after=0")
+            return len(entries) == 2
+
+        await until(both_arrived, 60)
+    assert [(len(entry["readings"]), bool(entry["health"].get("report"))) for entry in entries] == [
+        (1, False),
+        (0, True),
+    ]
 
 
 async def test_a_canary_without_checks_reports_its_zones_digest():
