@@ -14,7 +14,6 @@ from typing import Any
 import msgspec
 
 from cfa.detectors.counters.policy import TICK_SECONDS
-from cfa.detectors.placement import Placement
 from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.candidates import CandidateScope
@@ -23,6 +22,7 @@ from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.set_back import shift_timestamps
+from fivenines_core.model.placement import Placement
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Vantage
 

@@ -12,7 +12,7 @@ import msgspec
 
 from cfa.detectors.checks.alert import Alert, AlertCounts, Failure, TargetKey
 from cfa.detectors.checks.results import ServiceResults
-from cfa.detectors.checks.target import Target, locations_needed
+from cfa.detectors.checks.target import Target, Timing, locations_needed
 
 WAIT_SECONDS = 60.0
 """The longest wait for another location's spool, after the latest late failure has arrived."""
@@ -35,7 +35,7 @@ class FailureRun(msgspec.Struct):
 
 
 class LateOutage(NamedTuple):
-    """A finished outage. Enough locations failed from ``started_at``, at least until ``proven_until``."""
+    """Enough locations failed from ``started_at``, at least until ``proven_until``. ``ended_at`` may be infinite."""
 
     started_at: float
     proven_until: float
@@ -77,11 +77,11 @@ class LateResults(msgspec.Struct):
         run.counts.add_failure(failure)
         self.arrived_at = now if is_late else self.arrived_at
 
-    def add_success(self, key: TargetKey, location: str, host: str, second: float) -> None:
+    def add_success(self, key: TargetKey, location: str, host: str, second: float, timing: Timing) -> None:
         """End a location's run of failures."""
         run = self._latest(key, location)
         if run and run.until < second < run.up_at:
-            run.up_at, run.up_host = second, host
+            run.up_at, run.up_host = min(second, run.until + timing.unknown_seconds), host
 
     def _latest(self, key: TargetKey, location: str) -> FailureRun | None:
         return next((run for run in reversed(self.runs) if run.location == location and run.target == key), None)
@@ -96,11 +96,11 @@ class LateResults(msgspec.Struct):
         )
 
     def outages(self, results: ServiceResults, quorum: int | None) -> list[LateOutage]:
-        """Return the finished outages in order. Those of several targets that overlap are one."""
+        """Return the outages in order. Those of several targets that overlap are one."""
         found: list[LateOutage] = []
         for key in dict.fromkeys(run.target for run in self.runs):
             if target := results.get(key):
-                runs = [run for run in self.runs if run.target == key]
+                runs = [run for run in self.runs if run.target == key and run.location in target.votes]
                 found += _vote([*runs, *_punctual_runs(key, target, runs)], target, quorum)
         merged: list[LateOutage] = []
         for outage in sorted(found, key=lambda each: each.started_at):
@@ -111,7 +111,7 @@ class LateResults(msgspec.Struct):
                 merged.append(LateOutage(old.started_at, proven_until, ended_at, tuple(runs)))
             else:
                 merged.append(outage)
-        return [each for each in merged if each.ended_at < inf and any(run.counts.failures for run in each.runs)]
+        return [each for each in merged if any(run.counts.failures for run in each.runs)]
 
 
 def _punctual_runs(key: TargetKey, target: Target, late: Sequence[FailureRun]) -> Iterator[FailureRun]:

@@ -8,6 +8,7 @@ addresses count. ``docs/guide/alerts.md`` has the rules.
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
+from math import inf
 
 import msgspec
 
@@ -160,7 +161,9 @@ class ServiceMonitor:
             if target and ("outage" in state.alerts or not target.is_up_with(subject.location, second)):
                 self._evaluate_target((subject.check, address), now)
             if state.late:
-                state.late.add_success((subject.check, address), subject.location, host, second)
+                state.late.add_success(
+                    (subject.check, address), subject.location, host, second, self.results.timing(subject.check)
+                )
 
     def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
@@ -175,18 +178,18 @@ class ServiceMonitor:
         for alert in state.alerts.values():
             if alert.location == subject.location or not (alert.location or effect == "outvoted"):
                 alert.counts.add_failure(failure)
-        is_late = not self._is_current(subject.check, at, now)
-        # A spool can hold a whole outage that is too recent to be late, and still be over before the next one arrives.
-        was_spooled = at < self._environment.watched_since or self._is_overdue(subject.check, at, now)
-        if effect != "outvoted" and (was_spooled or state.late):
+        is_late = self._was_spooled(subject.check, at, now)
+        if effect != "outvoted" and (is_late or state.late):
             state.late = state.late or LateResults()
-            state.late.add_failure(failure, self.results, now, is_late=was_spooled)
+            state.late.add_failure(failure, self.results, now, is_late=is_late)
+        # In the rules for rates, one outage in several spools would look like many separate failures.
+        is_live = self._is_current(subject.check, at, now) and at >= self._environment.watched_since
         # The timeouts of an outage still arrive after the successes that ended it.
         is_in_outage = "outage" in state.alerts or at < state.history.recorded_until or self._follows_failure(failure)
-        if effect == "starts_run" and failure.is_planned and not (state.isolated or is_in_outage or is_late):
+        if effect == "starts_run" and failure.is_planned and is_live and not (state.isolated or is_in_outage):
             state.isolated = failure
         self._evaluate_target(failure.target, now)
-        if effect != "outvoted" and not is_late:
+        if effect != "outvoted" and is_live:
             self._check_partial_failure(failure, target, now)
 
     def _follows_failure(self, failure: Failure) -> bool:
@@ -202,9 +205,10 @@ class ServiceMonitor:
         """Return whether a result is news, rather than part of a backlog. Nobody is paged for the past."""
         return now - started_at <= self.results.timing(check).timeout_seconds + BACKFILL_SECONDS
 
-    def _is_overdue(self, check: str, started_at: float, now: float) -> bool:
-        """Return whether a result took longer to arrive than it does from a connected canary."""
-        return now - started_at > self.results.timing(check).timeout_seconds + GRACE_SECONDS
+    def _was_spooled(self, check: str, started_at: float, now: float) -> bool:
+        """Return whether a result was held up, so that other locations' later results may have overtaken it."""
+        is_delayed = now - started_at > self.results.timing(check).timeout_seconds + GRACE_SECONDS
+        return is_delayed or started_at < self._environment.watched_since
 
     def _is_down_now(self, check: str, target: Target, now: float) -> bool:
         """Return whether a down target has just failed. The other locations' votes hold until their next probes."""
@@ -289,6 +293,15 @@ class ServiceMonitor:
             target.up_since is None and target.voters and not self.results.is_retired(key, now)
             for key, target in self._suspects.items()
         )
+
+    def _settle(self, late: LateResults, now: float) -> None:
+        """Record the finished outages in late results. An unfinished one waits for its end, unless it has an alert."""
+        self.state.late = None
+        for outage in late.outages(self.results, self.service.quorum):
+            if outage.ended_at < inf:
+                self._record_late_outage(outage, now)
+            elif "outage" not in self.state.alerts:
+                self.state.late = LateResults(list(outage.runs), late.arrived_at)
 
     def _record_late_outage(self, late: LateOutage, now: float) -> None:
         """Record an outage that was over before its results arrived, unless it is known already."""
@@ -383,10 +396,8 @@ class ServiceMonitor:
                 self._check_location_over(alert, now)
             elif state.chronic.is_clean(now - alert.counts.last_failure_at):
                 self._end(alert, Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED, now)
-        if (late := state.late) and late.is_complete(self.results, now):
-            state.late = None
-            for outage in late.outages(self.results, self.service.quorum):
-                self._record_late_outage(outage, now)
+        if state.late and state.late.is_complete(self.results, now):
+            self._settle(state.late, now)
         if (failure := state.isolated) and now - failure.example.at > self._seconds_to_confirm(failure, now):
             state.isolated = None
             if self.results.get(failure.target):

@@ -7,8 +7,8 @@ import msgspec
 
 from cfa.detectors.checks.alert import TargetKey
 from cfa.detectors.checks.target import GRACE_SECONDS, Target, Timing, Vote
-from cfa.detectors.placement import IsGone
 from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
+from fivenines_core.model.placement import IsGone
 from fivenines_core.model.subject import Subject
 
 UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60.0)

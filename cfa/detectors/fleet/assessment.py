@@ -5,11 +5,11 @@ from collections.abc import Container, Iterator, Mapping, Set
 import msgspec
 
 from cfa.detectors.fleet.location import Location
-from cfa.detectors.placement import wanted_locations
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED, FleetReason
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.messages.locations import clock_phrase, faults_phrase, unusable_phrase, unwatched_phrase
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.placement import wanted_locations
 
 CLOCK_LIMIT_SECONDS = 5.0
 

@@ -95,7 +95,8 @@ class FleetDetector:
         found = self._find_problems(at)
         events = self._end_problems(found, at)
         for key, problem in found.items():
-            state.problems.setdefault(key, TrackedProblem(problem, problem.since)).absent_since = None
+            tracked = state.problems.setdefault(key, TrackedProblem(problem, problem.since))
+            tracked.problem, tracked.absent_since = msgspec.structs.replace(problem, since=tracked.problem.since), None
         return events + self._open_tickets(at)
 
     def _find_problems(self, at: float) -> dict[str, Problem]:

@@ -34,8 +34,8 @@ class CanaryHost(msgspec.Struct):
         measured = self.report.clock_offset_seconds if self.report else None
         return self.apparent_offset if measured is None else measured
 
-    def apply(self, health: Health, at: float) -> None:
-        """Apply a health report, unless it comes from a spool and a newer one has overtaken it."""
+    def record_health(self, health: Health, at: float) -> None:
+        """Record a health report, unless it comes from a spool and a newer one has overtaken it."""
         age = at - self.reported_at
         if health.at < self.written_at and age < REORDER_SECONDS:
             return
@@ -65,7 +65,7 @@ class Location(msgspec.Struct):
         host = self.hosts.setdefault(entry.host, CanaryHost(at))
         self.seen_at = host.seen_at = at
         for health in entry.health:
-            host.apply(health, at)
+            host.record_health(health, at)
         if len(self.hosts) > 1 and at - self.resumed_at > BLIND_SECONDS:
             self.hosts = {name: host for name, host in self.hosts.items() if at - host.seen_at <= BLIND_SECONDS}
 

@@ -9,11 +9,11 @@ from typing import Any, ClassVar, Generic, TypeVar
 
 import msgspec
 
-from cfa.detectors.placement import IsGone
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.placement import IsGone
 
 UNKNOWN_LOCATION = ""
 """The location of a warning from a snapshot of version 11 or earlier."""

@@ -145,10 +145,35 @@ def test_an_outage_just_before_the_centre_returns_is_on_record(within, since):
     assert (sent.notify, sent.incident.closed_reason, sent.incident.services) == ("ticket", "learned_late", ("shop",))
 
 
+@pytest.mark.parametrize("timeout", ["2s", "30s"])
+def test_a_short_outage_during_a_short_absence_is_on_record(timeout):
+    story = FleetStory({"shop": {"every": "2s", "within": timeout}})
+    story.run(10)
+    story.set(is_connected=False)
+    story.set("az1", is_running=False)
+    story.run(15, between(14, 22))
+    story.set(is_connected=True, is_running=True)
+    story.run(15, step=1)
+    assert [sent.incident.closed_reason for sent in story.sent if sent.incident.services] == ["learned_late"]
+
+
 def test_two_outages_while_the_centre_is_away_are_two_records():
     story = started(5)
     return_one_by_one(story, lambda probe: between(100, 140)(probe) or between(200, 260)(probe))
     assert [round(sent.incident.duration_seconds, -1) for sent in story.sent] == [40, 60]
+
+
+def test_a_spool_that_ends_in_an_outage_is_on_record_only_after_a_good_result():
+    story = started(5)
+    story.set(is_connected=False)
+    story.run(100, down("shop"))
+    story.run(60, lambda _: None)
+    story.set(is_connected=True)
+    story.run(90, lambda _: None)
+    assert [sent for sent in story.sent if sent.incident.services] == []
+    story.run(10)
+    (incident,) = [sent.incident for sent in story.sent if sent.incident.services]
+    assert (incident.closed_reason, incident.duration_seconds < 120) == ("learned_late", True)
 
 
 @TIMINGS
