@@ -71,7 +71,7 @@ async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path)
             return len(entries) == 2
 
         await until(both_arrived, 60)
-    assert [(len(entry["readings"]), bool(entry["health"].get("report"))) for entry in entries] == [
+    assert [(len(entry["readings"]), bool(entry["health"][0].get("report"))) for entry in entries] == [
         (1, False),
         (0, True),
     ]

@@ -83,9 +83,9 @@ async def test_a_poll_without_a_response_is_given_up(tmp_path, monkeypatch):
         with contextlib.closing(writer), contextlib.suppress(OSError):
             await reader.read()
 
-    with contextlib.closing(await asyncio.start_server(stay_silent, "127.0.0.1", port := free_port(), ssl=tls)):
-        with pytest.raises(Unreachable, match="no response in time"):
-            await fetch(f"https://127.0.0.1:{port}", pin_of(ssl.PEM_cert_to_DER_cert(file.read_text())))
+    server = await asyncio.start_server(stay_silent, "127.0.0.1", port := free_port(), ssl=tls)
+    with contextlib.closing(server), pytest.raises(Unreachable, match="no response in time"):
+        await fetch(f"https://127.0.0.1:{port}", pin_of(ssl.PEM_cert_to_DER_cert(file.read_text())))
 
 
 @pytest.mark.peer
