@@ -14,6 +14,8 @@ from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import RECOVERY_SECONDS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service
 from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED, RECOVERY_REASONS
+from cfa.detectors.checks.results import UNLISTED_CHECK
+from cfa.detectors.checks.target import Timing
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
@@ -127,12 +129,21 @@ class IncidentGroups:
         if alert.kind == "location":  # the location is the common cause of everything that it cannot reach
             return self._open(together_with(lambda _: True), members, at)
         for name, group in self.state.open.items():
-            failing = [member for member in members.get(name, ()) if member.kind == "outage" and member.is_failing]
+            failing = [member for member in members.get(name, ()) if self._is_seen_failing(member, at)]
             if failing and self._is_announced(name) and group.incident.paged_at is not None:
                 is_related = self._related_to(failing)
                 if is_related(alert):
                     return [self._update(group, _add_members(group, together_with(is_related), members), "joined", at)]
         return self._open(together_with(self._related_to([alert])), members, at)
+
+    def _is_seen_failing(self, alert: Alert, at: float) -> bool:
+        """Return whether recent probes show an outage. One whose locations are silent or gone explains no other."""
+        service = self._inventory.services.get(alert.service)
+        checks = [(service.checks if service else {}).get(name, UNLISTED_CHECK) for name, _ in alert.targets]
+        return (alert.kind == "outage" and alert.is_failing) and any(
+            at - alert.counts.last_failure_at <= Timing(check.interval_seconds, check.timeout_seconds).unknown_seconds
+            for check in checks
+        )
 
     def _related_to(self, alerts: Sequence[Alert]) -> Callable[[Alert], bool]:
         """Return a test for a common cause with these alerts: a dependency, an address and port, or the same start."""
