@@ -26,6 +26,9 @@ from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.assignment import Assignment
 from fivenines_core.wire.fleet import UnusableCheck
 
+UNREADABLE = "unreadable"
+"""The digest of an assignment that this version cannot decode. It matches no other, so the centre opens a ticket."""
+
 _Target = TypeVar("_Target")
 
 
@@ -43,11 +46,11 @@ class AppliedAssignment:
 
 def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permissions: Permissions) -> AppliedAssignment:
     """Return what this canary is to run. It blocks on files and imports, and raises for no bad check."""
-    builder = _Builder(environ, permissions)
+    builder, digest = _Builder(environ, permissions), assignment.digest
     try:
         share = msgspec.convert(assignment.settings, Share)
     except msgspec.ValidationError:
-        share = Share()
+        share, digest = Share(), UNREADABLE
         builder.unusable.append(
             UnusableCheck(check="*", reason="canary_too_old", detail=str(too_old("its assignment")))
         )
@@ -68,9 +71,7 @@ def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permiss
         "checks": checks,
         "endpoints": endpoints,
         "path_hops": (*builder.settings.get("path_hops", ()), *hops),
-        "inventory": Inventory(
-            services, locations=(location,), joined=(location,), digests={location: assignment.digest}
-        ),
+        "inventory": Inventory(services, locations=(location,), joined=(location,), digests={location: digest}),
     }
     return AppliedAssignment(CanarySection.model_construct(**builder.settings | own), tuple(builder.unusable))
 

@@ -241,6 +241,12 @@ def test_the_bundled_store_and_its_key_stay_at_the_centre(tmp_path):
         assert str(tmp_path) not in sent(resolved)
 
 
+def test_a_canary_that_cannot_read_its_assignment_does_not_claim_to_be_up_to_date():
+    result = apply_assignment(Assignment(location="far", digest="d", settings={"checks": []}), {}, Permissions())
+    assert reasons(result) == {"*": "canary_too_old"}
+    assert result.config.inventory.digests["far"] not in ("d", "")
+
+
 def test_an_older_canary_runs_the_checks_that_it_knows():
     settings = assignment_for(centre("services: {ok: 'http://ok.example/'}"), "far").settings
     assert settings["checks"] == {"ok": {"settings": {"service": "ok", "url": "http://ok.example/", "kind": "http"}}}
