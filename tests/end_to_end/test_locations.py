@@ -255,6 +255,14 @@ def stop_the_service(deployment: Deployment) -> None:
     assert "503" in page["incident"]["summary"]
 
 
+def resume_a_canary(deployment: Deployment) -> None:
+    az1 = deployment.canaries[0]
+    az1.stop("join")
+    before = deployment.served("/health")["az1"]
+    az1.start("join", "cd empty\nfivenines up")
+    until(lambda: deployment.served("/health")["az1"] > before + 1)
+
+
 def refuse_bad_tokens(deployment: Deployment) -> None:
     az1 = deployment.canaries[0]
 
@@ -279,6 +287,7 @@ def refuse_bad_tokens(deployment: Deployment) -> None:
 @pytest.mark.proof(ci=True)
 def test_three_locations_through_short_faults(deployment: Deployment) -> None:
     cut_an_uplink(deployment, until_ticket=False)
+    resume_a_canary(deployment)
     add_a_check(deployment)
     fail_while_the_centre_is_away(deployment, deployment.centre_stopped(), 26)
     stop_the_service(deployment)
