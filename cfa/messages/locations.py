@@ -71,7 +71,7 @@ _WORDING = {
         "cannot run",
         "cannot run",
         "Not probed from there",
-        "fix that on the canary's machine, or choose other locations with `from`",
+        "fix that cause, or choose other locations with `from`",
         "running",
     ),
     FleetReason.NO_LOCATION: _Wording(

@@ -184,7 +184,8 @@ class AlarmEngineClient:
         except (http.client.HTTPException, OSError, ValueError) as error:
             reason = getattr(error, "reason", error)
             raise EngineUnreachable(
-                f"Cannot reach the alarm engine at {self._base_url} ({reason}). Start `fivenines cfa run` or pass --cfa."
+                f"Cannot reach the alarm engine at {self._base_url} ({reason}). "
+                "Start `fivenines up` (or `fivenines cfa run`), or pass --cfa."
             ) from error
 
 

@@ -32,6 +32,12 @@ _HEX = re.compile(r"[0-9a-fA-F-]+")
 _ASSIGNMENT = re.compile(r"""([\w-]+)["']?\s*[=:]\s*["']?(?:(?i:bearer|basic|token)\s+)?([^\s&;,"']+)""")
 _OPTION = re.compile(r"""(?<!\S)(--?[\w-]+)\s+["']?([^\s"'-][^\s"']*)""")
 _LOGIN_OPTION = re.compile(r"""(?<!\S)(?:-u|--user)[ =]?["']?[^\s:]+:([^\s"']+)""")
+_PASSWORD_OPTION = re.compile(
+    r"""\b(?:(?:mysql\w*|mariadb[\w-]*)\b[^|;&]*?\s-p|(?:redis|valkey)-cli\b[^|;&]*?\s-a\s+"""
+    r"""|(?:sshpass|mongo(?:sh)?)\b[^|;&]*?\s-p\s*)["']?([^\s"']+)"""
+)
+"""The one-letter options that take a password in common clients."""
+_XML_FIELD = re.compile(r"<(?:\w+:)?([\w-]+)(?:\s[^<>]*)?>([^<>]+)</")
 _LOGIN_LINE = re.compile(r"(?im)^(?:AUTH|PASS|\w+ LOGIN) +(?:\S+ +)?(?!(?:TLS|SSL|LOGIN|PLAIN)\s*$)(\S+)\s*$")
 
 
@@ -120,12 +126,12 @@ def _has_secret_field(value: Any, name: str) -> bool:
         with suppress(ValueError, RecursionError):
             return _has_secret_field(json.loads(value), name)
     text = "" if value is None else _text(value)
-    fields = [(name, text), *_ASSIGNMENT.findall(text)]
+    fields = [(name, text), *_ASSIGNMENT.findall(text), *_XML_FIELD.findall(text)]
     return any(_is_secret_field(*field) for field in fields) or _has_secret_url(text)
 
 
 def _has_secret_argument(line: str) -> bool:
     text = re.sub(r"\$\{?\w+\}?|\$\([^)]*\)", _NAMED, _text(line))  # the shell fills these in
     fields = [*_ASSIGNMENT.findall(text), *_OPTION.findall(text)]
-    has_login = any(map(_is_literal, _LOGIN_OPTION.findall(text)))
+    has_login = any(map(_is_literal, [*_LOGIN_OPTION.findall(text), *_PASSWORD_OPTION.findall(text)]))
     return has_login or any(_is_secret_field(*field) for field in fields) or _has_secret_url(f" {text}")

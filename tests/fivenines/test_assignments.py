@@ -175,6 +175,9 @@ def test_a_check_with_a_variable_keeps_its_name_when_the_one_before_it_goes():
         "{steps: ['https://s.example/', '/next?token=hunter2']}",
         """{url: 'tcp://s.example:110', talk: [{send: "PASS hunter2\\r\\n"}]}""",
         "{run: ./a --password hunter2}",
+        "{run: mysqladmin -u me -phunter2 ping}",
+        "{run: redis-cli -h db.example -a hunter2 ping}",
+        "{post: 'https://s.example/', body: '<a><wsse:Password Type=\"text\">hunter2</wsse:Password></a>'}",
         "{run: [curl, -u, 'me:hunter2', 'https://s.example/']}",
         "{run: ./a, env: {PGPASSWORD: hunter2}}",
         "{python: 'a.py:f', options: {api_key: hunter2}}",
@@ -201,6 +204,7 @@ services:
     - {url: "tcp://s.example:21", talk: [{send: "AUTH TLS\\r\\n"}]}
     - {run: 'curl -H "Authorization: Bearer $KEY" --token-file /run/key https://s.example/'}
     - postgres://me@db.example/shop
+    - {run: 'mysqladmin -P 3306 -p$PASSWORD ping && redis-cli -p 6379 ping'}
 """)
     assert config.origin.warnings == ()
 
