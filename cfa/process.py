@@ -42,6 +42,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.standby import PairMember
 from cfa.engine.state.database import StateStore
+from cfa.engine.troubles import TroubleMonitor
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed
@@ -49,8 +50,10 @@ from cfa.incidents.actions import OperatorAction
 from cfa.reports.weekly import WeeklyReports
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.data_folder import data_folder
+from fivenines_core.io.disk_watch import watch_disk
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.troubles import TROUBLES
 
 logger = logging.getLogger("cfa")
 
@@ -78,6 +81,16 @@ def _collector_tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | N
     return client_tls(tls.ca_file, tls.certificate_file, tls.key_file) if is_needed else None
 
 
+def watch_troubles(config: CfaConfig, committer: Committer, stack: AsyncExitStack) -> dict[str, Work]:
+    """Return the background tasks that watch the disk, and announce the troubles of this process and the collectors."""
+    tls = _collector_tls(config, config.feed_urls)
+    collectors = [CollectorClient(url, config.collector_token_file, tls) for url in config.feed_urls]
+    for collector in collectors:
+        stack.push_async_callback(collector.close)
+    monitor = TroubleMonitor(TROUBLES, collectors, committer)
+    return {"disk": partial(watch_disk, config.data_dir, "alarm engine"), "troubles": monitor.run}
+
+
 @dataclass(frozen=True, slots=True)
 class Ports:
     """The alarm engine's replaceable dependencies: the evaluator class, its network connections and its clocks.
@@ -88,6 +101,7 @@ class Ports:
     evaluator_class: type[Evaluator] = Evaluator
     collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = open_feed
     destinations: Callable[[CfaConfig], Sequence[DestinationClient]] = build_destinations
+    troubles: Callable[[CfaConfig, Committer, AsyncExitStack], dict[str, Work]] = watch_troubles
     call_hook: CallHook = hooks.call
     clock: Callable[[], float] = time.time
     monotonic: Callable[[], float] = time.monotonic
@@ -181,6 +195,7 @@ async def build(
             _wire_pair(pair, engine, app, registry)
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run, "mitigator": mitigator.run}
         jobs |= {"tickets": partial(background.report_failures, internal_committer), "fire-drills": drills.run}
+        jobs |= ports.troubles(config, internal_committer, stack)
         jobs["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
         jobs |= await _wire_counters(config, store, stack, engine, (app.router, registry, outbox.wake))
         if heartbeat is not None:

@@ -8,6 +8,8 @@ import time
 import pytest
 from hypothesis import HealthCheck, settings
 
+from fivenines_core.io.troubles import TROUBLES
+
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # as the command does
 
 MAX_FAST_CPU_SECONDS = 10.0
@@ -32,6 +34,11 @@ def pytest_collection():
     finally:
         gc.freeze()
         gc.enable()
+
+
+@pytest.fixture(autouse=True)
+def _no_earlier_troubles():
+    TROUBLES.reset()
 
 
 def pytest_itemcollected(item):

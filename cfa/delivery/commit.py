@@ -21,6 +21,7 @@ from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification, NotificationKind
 from cfa.messages.titles import title_of
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("cfa.incidents")
 
@@ -100,11 +101,20 @@ def _plan_internal(routes: Routes, region: str, event: IncidentEvent) -> list[No
     """Plan a notification for every routed destination, except the one that the incident is about."""
     incident = event.incident
     kind: NotificationKind | None = "ticket" if incident.severity == "ticket" else event.notify
+    n = 1
+    if "trouble" in incident.scope:
+        kind, n = (kind if _is_news(event) else None), 1 if event.notify else len(incident.timeline)
     if kind is None:
         return []
     labels = alert_labels(incident, region)
     return [
-        build_notification(event, kind, 1, name, labels=labels, title=title_of(incident))
+        build_notification(event, kind, n, name, labels=labels, title=title_of(incident))
         for name in routes.destinations_for(incident, "ticket" if kind == "ticket" else "page")
         if name != incident.scope.get("destination")
     ]
+
+
+def _is_news(event: IncidentEvent) -> bool:
+    """Return whether to notify of a change in a trouble. A condition has a start and an end; an event only happens."""
+    is_event = TroubleKind(event.incident.scope["trouble"]).is_event
+    return event.event in ("opened", "paged", "updated" if is_event else "closed")

@@ -41,7 +41,12 @@ ALERT_NAMES = {
 }
 """Alertmanager's name of an incident, by its category; all others are ``CustomerFacingAlarm``."""
 
-INTERNAL_ALERT_NAMES = {"destination": "PagerPathBroken", "task": "JudgementTaskFails", "fire_drill": "FireDrillLate"}
+INTERNAL_ALERT_NAMES = {
+    "destination": "PagerPathBroken",
+    "task": "JudgementTaskFails",
+    "fire_drill": "FireDrillLate",
+    "trouble": "MonitorInTrouble",
+}
 """The alert name of an incident about the alarm engine itself, by the key in its scope."""
 
 

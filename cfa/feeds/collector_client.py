@@ -16,6 +16,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.codec import UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble
 
 RESPONSE_TIMEOUT_SECONDS = 5.0
 """The time allowed for a response beyond the requested long-poll wait."""
@@ -23,6 +24,7 @@ LEDGER_TIMEOUT_SECONDS = 120.0
 MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
 T = TypeVar("T")
+_decode_troubles = msgspec.json.Decoder(list[Trouble]).decode
 
 
 def bearer_header(token_file: Path | None) -> dict[str, str]:
@@ -67,6 +69,11 @@ class CollectorClient:
         return await self.fetch(
             "/v1/unobserved", query, LEDGER_TIMEOUT_SECONDS, msgspec.json.Decoder(list[UnobservedRow]).decode
         )
+
+    async def troubles(self) -> list[Trouble]:
+        """Fetch the collector's reports on its own troubles; raise :class:`FeedUnavailable`."""
+        body = await self._get(TROUBLES_PATH, {}, RESPONSE_TIMEOUT_SECONDS)
+        return _decode_body(TROUBLES_PATH, _decode_troubles, body)
 
     async def fetch(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
         """GET ``path`` and decode the response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""

@@ -43,7 +43,7 @@ Finding = Literal[
 MAX_LOG_YEARS = 27.6
 """The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 
-INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill"})
+INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble"})
 """Scope keys used only by incidents about the alarm engine itself."""
 
 FIRE_DRILL_PREFIX = "t-"

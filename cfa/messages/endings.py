@@ -11,7 +11,7 @@ _MEASURED = frozenset(
     {
         *("recovered", "quiet", "blip", "certificate_renewed", "replica_fresh_again"),
         *("canaries_heard_again", "canaries_accepted_again", LOCATION_RECOVERED),
-        *("destination_works_again", "task_works_again", "fire_drill_in_time"),
+        *("destination_works_again", "task_works_again", "fire_drill_in_time", "trouble_over"),
     }
 )
 """The reasons for closing an incident that show that the problem is gone."""
@@ -19,6 +19,7 @@ _UNMEASURED = {
     NO_LONGER_WATCHED: "no longer monitored",
     NO_RECENT_RESULTS: "closed for lack of results",
     "destination_removed": "no longer configured",
+    "trouble_no_longer_reported": "no longer reported",
     "attempts_vanished": "no longer receives requests",
     "judgement_state_lost": "closed by a restart of fivenines",
 }

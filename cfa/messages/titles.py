@@ -11,6 +11,7 @@ from cfa.messages.description import Description, Situation
 from cfa.messages.jobs import describe_job
 from cfa.messages.locations import describe_locations
 from cfa.messages.store import describe_store
+from cfa.messages.troubles import describe_trouble
 from fivenines_core.model.inventory import Inventory
 
 NO_INVENTORY = Inventory()
@@ -19,6 +20,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.is_test, monitoring.describe_test),
     (lambda incident: incident.is_about_delivery, monitoring.describe_destination),
     (lambda incident: incident.is_internal and "fire_drill" in incident.scope, monitoring.describe_late_test),
+    (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_trouble),
     (lambda incident: incident.is_internal, monitoring.describe_task),
     (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
     (lambda incident: incident.reason in FLEET_REASONS, describe_locations),

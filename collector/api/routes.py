@@ -35,9 +35,11 @@ from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableE
 from collector.queries.ledger import LedgerReader, encode_rows
 from fivenines_core.io.access import AccessPolicy
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
 from fivenines_core.wire.series import TargetState
+from fivenines_core.wire.troubles import TROUBLES_PATH
 
 logger = logging.getLogger("collector")
 
@@ -110,6 +112,7 @@ class CollectorApi:
         self._confirmations.add_routes(application.router)
         LedgerApi(self._reader, self._writer, clock=self._clock).add_routes(application.router)
         LeaseApi(may_write=self._access.may_write).add_routes(application.router)
+        application.router.add_get(TROUBLES_PATH, _get_troubles)
         application.router.add_get("/ready", self._get_ready)
         application.router.add_get("/metrics", self._get_metrics)
         application.on_cleanup.append(self._drop_backlogs)
@@ -287,6 +290,10 @@ class CollectorApi:
             () if self._totals_collector is None or not self._access.may_read(request) else (self._totals_collector,)
         )
         return render_metrics(request, self._registry, *extra_collectors)
+
+
+async def _get_troubles(_request: web.Request) -> web.StreamResponse:
+    return json_response(TROUBLES.reports())
 
 
 async def _stream_rows(request: web.Request, chunks: AsyncIterator[list[Any]]) -> web.StreamResponse:

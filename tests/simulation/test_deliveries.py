@@ -68,6 +68,7 @@ async def night(folder: Path) -> dict[str, int]:
         }
     )
     ports = Ports(
+        troubles=lambda *_: {},
         evaluator_class=ScriptedJudgement,
         collectors=collectors,
         destinations=lambda _: [Place(name, told) for name in ("log", "oncall", "chat", "boss")],

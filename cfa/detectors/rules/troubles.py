@@ -1,0 +1,94 @@
+"""Keep one incident for each kind of trouble that fivenines has itself, whichever components report it (pure)."""
+
+from collections.abc import Iterable, Sequence
+
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.lifecycle import (
+    AlarmSignal,
+    AlarmState,
+    Detection,
+    IncidentDetails,
+    apply_detection,
+    close_incident,
+    internal_problem_details,
+    open_incident,
+    warning_example,
+)
+from cfa.messages.troubles import WORDING
+from fivenines_core.wire.troubles import Trouble, TroubleKind
+
+OVER, REPORTED, NOT_REPORTED = "trouble_over", "trouble_reported", "trouble_no_longer_reported"
+PAGING = frozenset({TroubleKind.CANNOT_STORE, TroubleKind.OUT_OF_FILES, TroubleKind.EVALUATION_FAILED})
+RECOVERY_SECONDS = 30.0
+"""A trouble must be over for this long, so that a disk at its limit gives one incident."""
+EVENT_SECONDS = 86_400.0
+"""The ticket about an event stays open for this long."""
+UNREPORTED_SECONDS = 600.0
+UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
+"""After a restart, an incident waits this long for its components to report. A backup may be due only weekly."""
+
+
+def current(reports: Iterable[Trouble], now: float) -> list[Trouble]:
+    """Return the troubles that last, and the recent events, oldest first."""
+    lasting = (r for r in reports if not r.is_over and not (r.kind.is_event and now - r.since >= EVENT_SECONDS))
+    return sorted(lasting, key=lambda trouble: (trouble.since, trouble.component))
+
+
+def evaluate(
+    reports: Sequence[Trouble], known: Iterable[Incident], *, now: float, watched_since: float
+) -> list[IncidentEvent]:
+    """Open, update and close the incidents about troubles.
+
+    ``known`` holds the open incidents, and those closed since the oldest current trouble began. An incident that was
+    resolved by hand opens again only for a trouble that begins later. ``watched_since`` is this engine's start.
+    """
+    incidents = [incident for incident in known if incident.is_internal and "trouble" in incident.scope]
+    events: list[IncidentEvent] = []
+    for kind in TroubleKind:
+        own = [incident for incident in incidents if incident.scope["trouble"] == kind]
+        closed_at = max((incident.closed_at or 0.0 for incident in own), default=0.0)
+        troubles = [trouble for trouble in current(reports, now) if trouble.kind is kind]
+        incident = next((incident for incident in own if incident.state == "open"), None)
+        if incident is None:
+            if any(trouble.since > closed_at for trouble in troubles):
+                signal = AlarmSignal.PAGE if kind in PAGING else AlarmSignal.TICKET
+                events += open_incident(Detection(signal, kind.value, now, _details(troubles)))
+        elif troubles:
+            events += _update(incident, troubles, now)
+        elif reason := _end_reason(kind, incident, reports, now, watched_since):
+            events.append(close_incident(incident, now, reason))
+    return events
+
+
+def _update(incident: Incident, troubles: Sequence[Trouble], now: float) -> list[IncidentEvent]:
+    """Add a further component, or a further event, to an open incident."""
+    named = {example.endpoint: example.at for example in incident.examples}
+    if all(t.component in named and not (t.kind.is_event and t.since > named[t.component]) for t in troubles):
+        return []
+    details = _details(troubles)
+    reporting = {trouble.component for trouble in troubles}
+    details["examples"] = (*details["examples"], *(e for e in incident.examples if e.endpoint not in reporting))
+    details["first_failure_at"] = incident.first_failure_at
+    return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.NEWS, "scope_changed", now, details))[1]
+
+
+def _end_reason(
+    kind: TroubleKind, incident: Incident, reports: Sequence[Trouble], now: float, watched_since: float
+) -> str | None:
+    """Return why an incident without a current trouble ends. It is an all-clear only if every component says so."""
+    if kind.is_event:
+        return REPORTED if all(now - example.at >= EVENT_SECONDS for example in incident.examples) else None
+    over_since = {report.component: report.since for report in reports if report.kind is kind}
+    if all(example.endpoint in over_since for example in incident.examples):
+        return OVER if all(abs(now - at) >= RECOVERY_SECONDS for at in over_since.values()) else None
+    timeout = UNREPORTED_BACKUP_SECONDS if kind is TroubleKind.BACKUP_FAILED else UNREPORTED_SECONDS
+    return NOT_REPORTED if now - max(watched_since, incident.opened_at) >= timeout else None
+
+
+def _details(troubles: Sequence[Trouble]) -> IncidentDetails:
+    """Return an incident's details, with one example for each component."""
+    first = troubles[0]
+    summary = f"{WORDING[first.kind].title}: " + "; ".join(f"{t.component}: {t.detail}" for t in troubles)
+    details = internal_problem_details({"trouble": first.kind.value}, first.since, summary)
+    details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in troubles)
+    return details

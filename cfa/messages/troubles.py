@@ -1,0 +1,89 @@
+"""Describe the troubles of fivenines itself, each with its consequence and its remedy (pure)."""
+
+from typing import NamedTuple
+
+from cfa.messages.description import Description, Situation
+from cfa.messages.message import Fact
+from fivenines_core.wire.troubles import TroubleKind
+
+MAX_LISTED = 3
+
+
+class Wording(NamedTuple):
+    """The fixed parts of the message about one kind of trouble."""
+
+    subject: str
+    title: str
+    consequence: str
+    remedy: str
+    recovery: str = "working again"
+
+
+WORDING = {
+    TroubleKind.CANNOT_STORE: Wording(
+        "storage of fivenines",
+        "fivenines cannot write to its disk",
+        "It works from memory, so a restart now may lose data.",
+        "free some space, or repair the disk; fivenines then catches up",
+    ),
+    TroubleKind.DISK_NEARLY_FULL: Wording(
+        "disk of fivenines",
+        "the disk of fivenines is nearly full",
+        "Nothing is lost yet.",
+        "delete other files on that disk, or enlarge it",
+        "enough space again",
+    ),
+    TroubleKind.OUT_OF_FILES: Wording(
+        "probing by fivenines",
+        "fivenines has run out of open files",
+        "Some probes cannot be sent. An outage could go unnoticed.",
+        "raise the limit (ulimit -n, or LimitNOFILE in systemd), and restart fivenines",
+    ),
+    TroubleKind.BACKUP_FAILED: Wording(
+        "backup of fivenines",
+        "the backup of fivenines failed",
+        "Monitoring goes on, but recent data has no copy.",
+        "check the backup's destination, its free space and its credentials",
+    ),
+    TroubleKind.EVALUATION_FAILED: Wording(
+        "evaluation by fivenines",
+        "fivenines cannot evaluate some results",
+        "An outage could go unnoticed.",
+        "check your services by hand, and report the error in the log of fivenines",
+    ),
+    TroubleKind.ENGINE_NAME_TAKEN: Wording(
+        "pair of alarm engines",
+        "both alarm engines have the same name",
+        "Only one of them notifies, but their metrics and heartbeats look alike.",
+        "change cfa.pair.name on one of them, and restart it",
+        "named differently",
+    ),
+    TroubleKind.DATA_DAMAGED: Wording(
+        "damaged data of fivenines",
+        "fivenines has set damaged data aside",
+        "Monitoring goes on with what was readable.",
+        "check the disk; restore a backup if you need what is missing",
+    ),
+    TroubleKind.STATE_LOST: Wording(
+        "lost state of fivenines",
+        "fivenines has lost stored state",
+        "Monitoring goes on without it.",
+        "restore a backup, or check that your silences and maintenance windows still exist",
+    ),
+}
+
+
+def describe_trouble(situation: Situation) -> Description:
+    """Describe a trouble. Each example names a component and holds its error."""
+    incident = situation.incident
+    kind = TroubleKind(incident.scope["trouble"])
+    wording, examples = WORDING[kind], incident.examples[:MAX_LISTED]
+    when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
+    return Description(
+        subject=wording.subject,
+        title=wording.title,
+        lead=f"{when}. {wording.consequence}",
+        facts=tuple(Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples if e.detail),
+        steps=(wording.remedy,),
+        recovery=wording.recovery,
+    )

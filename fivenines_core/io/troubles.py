@@ -1,0 +1,59 @@
+"""Collect the troubles of this process in memory, from any thread, for the alarm engine to announce (shell).
+
+The engine reads :data:`TROUBLES` of its own process, and that of each collector through ``GET /v1/troubles``.
+"""
+
+import logging
+import threading
+import time
+from collections.abc import Callable
+
+from fivenines_core.model.plain_text import one_line, shorten
+from fivenines_core.wire.troubles import Trouble, TroubleKind
+
+logger = logging.getLogger("fivenines.troubles")
+
+MAX_DETAIL_CHARS = 300
+
+
+class TroubleBoard:
+    """The latest report of each component on each kind of trouble. Repeated calls are cheap and log nothing."""
+
+    def __init__(self, clock: Callable[[], float] = time.time) -> None:
+        self._clock = clock
+        self._lock = threading.Lock()
+        self._reports: dict[tuple[TroubleKind, str], Trouble] = {}
+
+    def report(self, kind: TroubleKind, component: str, detail: str) -> None:
+        """Raise a trouble, or update its detail. An event with another detail counts as a new one."""
+        detail = shorten(one_line(detail), MAX_DETAIL_CHARS)
+        with self._lock:
+            old = self._reports.get((kind, component))
+            if old is not None and (old.is_over or (kind.is_event and old.detail != detail)):
+                old = None
+            self._reports[kind, component] = Trouble(kind, component, detail, old.since if old else self._clock())
+        if old is None:
+            logger.error("%s: %s: %s", component, kind.replace("_", " "), detail)
+
+    def clear(self, kind: TroubleKind, component: str) -> None:
+        """Record that a component does not have this trouble. Events need no clearing."""
+        with self._lock:
+            old = self._reports.get((kind, component))
+            if old is not None and old.is_over:
+                return
+            self._reports[kind, component] = Trouble(kind, component, "", self._clock(), is_over=True)
+        if old is not None:
+            logger.warning("%s: over: %s", component, kind.replace("_", " "))
+
+    def reports(self) -> list[Trouble]:
+        """Return all reports, including those that are over."""
+        with self._lock:
+            return list(self._reports.values())
+
+    def reset(self) -> None:
+        """Forget all reports."""
+        with self._lock:
+            self._reports.clear()
+
+
+TROUBLES = TroubleBoard()

@@ -1,0 +1,38 @@
+"""Define the troubles of fivenines itself, which its components report and the alarm engine announces (pure)."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+TROUBLES_PATH = "/v1/troubles"
+
+
+class TroubleKind(StrEnum):
+    """A cause of trouble, and the ``reason`` of its incident."""
+
+    CANNOT_STORE = "cannot_store"
+    DISK_NEARLY_FULL = "disk_nearly_full"
+    OUT_OF_FILES = "out_of_files"
+    BACKUP_FAILED = "backup_failed"
+    EVALUATION_FAILED = "evaluation_failed"
+    ENGINE_NAME_TAKEN = "engine_name_taken"
+    DATA_DAMAGED = "data_damaged"
+    STATE_LOST = "state_lost"
+
+    @property
+    def is_event(self) -> bool:
+        """True for something that happened once, rather than a condition that lasts until it is cleared."""
+        return self in (TroubleKind.DATA_DAMAGED, TroubleKind.STATE_LOST)
+
+
+@dataclass(frozen=True, slots=True)
+class Trouble:
+    """A component's report on one kind of trouble. ``since`` is in UTC; ``detail`` is one line without secrets.
+
+    ``is_over`` says that the component has seen the thing work, which is more than having reported nothing.
+    """
+
+    kind: TroubleKind
+    component: str
+    detail: str
+    since: float
+    is_over: bool = False
