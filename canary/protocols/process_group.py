@@ -9,6 +9,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from fivenines_core.io.open_files import limit_restorer
+
 SHELL = "/bin/sh"
 GRACE_SECONDS = 1.0
 """The time between SIGTERM and SIGKILL, in which a test runner can close its browser."""
@@ -32,7 +34,14 @@ async def run_in_group(argv: Sequence[str], env: Mapping[str, str], cwd: Path | 
     try:
         with _collected(output) as pipe:
             process = subprocess.Popen(  # noqa: S603, ASYNC220 -- uvloop cannot join a process group
-                argv, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=env, cwd=cwd, process_group=guard.pid
+                argv,
+                stdin=subprocess.DEVNULL,
+                stdout=pipe,
+                stderr=pipe,
+                env=env,
+                cwd=cwd,
+                process_group=guard.pid,
+                preexec_fn=limit_restorer(),  # noqa: PLW1509
             )
             groups.append(process.pid)  # some programs, such as timeout(1), start a group of their own
             exited = loop.run_in_executor(waiter, process.wait)

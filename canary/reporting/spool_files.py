@@ -25,7 +25,7 @@ from typing import IO
 from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, BoundBatch, cost, summarize_dropped
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool_frames import HEAD_BYTES, Slot, SpoolRecord, frames, length_of, pack, pack_slot, read_slot
-from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.io.durable_files import make_folder, sync_data, sync_folder
 from fivenines_core.wire.codec import WireError, decode_batch
 
 logger = logging.getLogger("canary")
@@ -58,7 +58,7 @@ class DiskStore:
         self._folder = folder
         self._max_bytes = max_bytes
         self._segment_bytes = max(SEGMENT_BYTES_MIN, min(SEGMENT_BYTES_MAX, max_bytes // SEGMENTS))
-        self._sync: Callable[[int], None] = os.fdatasync if fsync else lambda _: None
+        self._sync: Callable[[int], None] = sync_data if fsync else lambda _: None
         self._sync_names: Callable[[Path], None] = sync_folder if fsync else lambda _: None
         if fsync:
             make_folder(folder, 0o700)

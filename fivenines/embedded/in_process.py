@@ -7,7 +7,6 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator
 from importlib import import_module
-from logging.handlers import RotatingFileHandler
 from pathlib import Path
 
 from prometheus_client import disable_created_metrics
@@ -19,6 +18,7 @@ from fivenines.embedded import preflight, secrets
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.gateway import EmbeddedGateway
+from fivenines.embedded.logs import LogFile
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader, ReloadRejected
@@ -26,7 +26,6 @@ from fivenines.embedded.resolved import save, saved_checks
 from fivenines.embedded.runtime import configure_logging, tune_gc
 from fivenines.embedded.wiring import resolve_monitoring
 
-LOG_BYTES = 10_000_000
 PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
 
 
@@ -49,9 +48,7 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
         secrets.ensure(state_dir)
         resolved = resolve_monitoring(keep_check_names(config, saved_checks(state_dir)), state_dir)
         save(state_dir, config, resolved)
-        log = log_file(state_dir)
-        log.parent.mkdir(exist_ok=True)
-        configure_logging(RotatingFileHandler(log, maxBytes=LOG_BYTES, backupCount=1, encoding="utf-8"))
+        configure_logging(LogFile(log_file(state_dir)))
         for program in PROGRAMS:  # imported late, because most commands need none of them
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics

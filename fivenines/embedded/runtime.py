@@ -10,6 +10,8 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
+from fivenines.embedded.logs import RepeatLimit, StandardErrorLog
+from fivenines_core.io.open_files import raise_file_limit
 from fivenines_core.model.masking import without_secrets
 
 _M_MMAP_THRESHOLD, _M_ARENA_MAX = -3, -8
@@ -53,7 +55,8 @@ def keep_heap_small() -> None:
 
 
 def run(work: Coroutine[Any, Any, None]) -> None:
-    """Run ``work`` on uvloop if it is installed, otherwise on asyncio's default loop."""
+    """Run ``work`` on uvloop if it is installed, otherwise on asyncio's default loop, with all the files it may open."""
+    raise_file_limit()
     try:
         import uvloop  # noqa: PLC0415
     except ImportError:
@@ -72,7 +75,8 @@ class _RedactingFormatter(logging.Formatter):
 def configure_logging(handler: logging.Handler | None = None, default_level: str = "INFO") -> None:
     """Log one line per event with a UTC timestamp, to ``handler`` or else to standard error."""
     logging.Formatter.converter = time.gmtime
-    handler = handler or logging.StreamHandler()
+    handler = handler or StandardErrorLog()
+    handler.addFilter(RepeatLimit())
     handler.setFormatter(
         _RedactingFormatter("%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s", "%Y-%m-%dT%H:%M:%S")
     )

@@ -9,6 +9,11 @@ from collections.abc import Sequence
 from pathlib import Path
 
 
+def sync_data(descriptor: int) -> None:
+    """Make a file's contents durable. macOS has no fdatasync(2)."""
+    getattr(os, "fdatasync", os.fsync)(descriptor)
+
+
 def sync_folder(folder: Path) -> None:
     """Make new, renamed and deleted names in ``folder`` durable."""
     descriptor = os.open(folder, os.O_RDONLY)
