@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from fivenines_core.model.job_schedule import JobSchedule
+from fivenines_core.model.renames import Renames
 
 BUDGET_SECONDS = 30 * 86_400.0
 DEFAULT_REMIND_SECONDS = 3_600.0
@@ -72,7 +73,7 @@ class Inventory:
     are monitored, so that no canary runs and the collector has nothing to report. ``joined`` are those of
     ``locations`` whose canaries get their checks from the centre. ``digests`` has the digest of each location's
     assignment, which its canaries report back once they run it. ``endpoints`` has the locations that the ``from`` of
-    each DynamoDB endpoint names; empty means all.
+    each DynamoDB endpoint names; empty means all. ``renames`` has the former names of services.
     """
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
@@ -83,6 +84,7 @@ class Inventory:
     joined: tuple[str, ...] = ()
     digests: Mapping[str, str] = field(default_factory=dict)
     endpoints: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    renames: Renames = field(default_factory=Renames)
 
     def locations_of(self, check: MonitoredCheck) -> tuple[str, ...]:
         """Return the existing locations that are to run a check."""

@@ -1,0 +1,41 @@
+"""Apply the renames of services to totals and exclusions, which may be stored under any of their names (pure)."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import product
+
+import msgspec
+
+from collector.ledger.exclusion import Exclusion
+from fivenines_core.model.renames import Renames
+from fivenines_core.wire.totals import Totals, merge_totals
+
+
+def stored_filters(where: Mapping[str, str], renames: Renames) -> list[dict[str, str]]:
+    """Return one filter for each name under which the service or table in ``where`` may be stored."""
+    choices = (renames.all_names(value) if key in ("table", "service") else [value] for key, value in where.items())
+    return [dict(zip(where, values, strict=True)) for values in product(*choices)]
+
+
+def under_all_names(exclusions: Iterable[Exclusion], renames: Renames) -> list[Exclusion]:
+    """Return a copy of each exclusion for every name of its service."""
+    return [
+        replace(exclusion, where=tuple(where.items()))
+        for exclusion in exclusions
+        for where in stored_filters(dict(exclusion.where), renames)
+    ]
+
+
+def under_current_names(parts: Sequence[Totals], renames: Renames) -> Totals:
+    """Return the sum of totals that have the stored names."""
+    if not renames:
+        return parts[0]
+    return merge_totals([_with_current_keys(totals, renames) for totals in parts])
+
+
+def _with_current_keys(totals: Totals, renames: Renames) -> Totals:
+    keys = (
+        msgspec.structs.replace(key, table=renames.table(key.table, key.operation)) if key.table else key
+        for key in totals.keys
+    )
+    return replace(totals, keys=tuple(keys))

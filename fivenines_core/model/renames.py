@@ -1,0 +1,62 @@
+"""Translate the former names of services in stored results into their current names (pure).
+
+Counts stay in the ledger under the name that they were recorded with. They are translated where they are read: in the
+ledger's reader, and where the alarm engine takes in the feed.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from fivenines_core.model.subject import service_of
+from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.series import FeedEntry, Reading, Series
+
+
+@dataclass(frozen=True, slots=True)
+class Renames:
+    """``current`` maps each former name of a service to its current name. It is false if there are none."""
+
+    current: Mapping[str, str] = field(default_factory=dict)
+
+    def __bool__(self) -> bool:
+        return bool(self.current)
+
+    def name(self, stored: str) -> str:
+        """Return the current form of a service's name, or of a route's, such as ``shop/checkout``."""
+        service, slash, route = stored.partition("/")
+        return self.current[service] + slash + route if service in self.current else stored
+
+    def table(self, stored: str, operation: str) -> str:
+        """Return the current form of a ``table`` dimension. A database table that has a former name is left alone."""
+        return self.name(stored) if service_of(stored, operation) else stored
+
+    def all_names(self, name: str) -> list[str]:
+        """Return every name under which a service or route may be stored, the current one first."""
+        service, slash, route = self.name(name).partition("/")
+        formers = (former for former, current in self.current.items() if current == service)
+        return [known + slash + route for known in (service, *formers)]
+
+    def series(self, series: Series) -> Series:
+        """Return a series under its current name."""
+        table = self.table(series.table, series.operation) if self.current else series.table
+        return series if table == series.table else replace(series, table=table)
+
+    def observation(self, observation: Observation) -> Observation:
+        """Return a probe's result under its current name."""
+        table = self.table(observation.table, observation.operation)
+        return observation if table == observation.table else replace(observation, table=table)
+
+    def entry(self, entry: FeedEntry) -> FeedEntry:
+        """Return a feed entry under current names. Spools and replays deliver results from before a rename."""
+        if not self.current:
+            return entry
+        readings, excluded = (tuple(map(self._reading, group)) for group in (entry.readings, entry.excluded))
+        return replace(entry, readings=readings, excluded=excluded)
+
+    def _reading(self, reading: Reading) -> Reading:
+        if (series := self.series(reading.series)) is reading.series:
+            return reading
+        return replace(reading, series=series, failures=tuple(map(self.observation, reading.failures)))
+
+
+NO_RENAMES = Renames()
