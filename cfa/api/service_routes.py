@@ -135,7 +135,7 @@ class ServicesApi:
             is_kind = state in ("all", incident.state) and severity in (None, incident.severity)
             return (
                 is_kind
-                and (until is None or incident.outages()[0][0] <= until)
+                and (until is None or incident.episodes[0].first_failure_at <= until)
                 and (blips is None or is_blip(incident) == (blips == "only"))
                 and (not service or service in self.catalogue.services_of(incident))
                 and matches_search(incident, text)

@@ -404,6 +404,8 @@ class Evaluator(EvaluatorState):
         return events
 
     def _evaluate_checks(self, entry: FeedEntry) -> list[IncidentEvent]:
+        if entry.cut_off:
+            return self.checks.retract(entry.cut_off, self.feed_at)
         is_trusted_canary = entry.vantage is Vantage.CANARY and entry.host not in self.observers.untrusted
         return self.checks.step(entry, self.feed_at) if is_trusted_canary else []
 

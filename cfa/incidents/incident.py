@@ -40,6 +40,9 @@ Finding = Literal[
 ``unknown`` means that the servers have not reported yet.
 """
 
+CENTRE_CUT_OFF = "centre_cut_off"
+"""The reason for closing a false alarm that the centre raised while it had lost its own network."""
+
 MAX_LOG_YEARS = 27.6
 """The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 
@@ -320,6 +323,11 @@ class Incident:
         return (*self.earlier, self)
 
     @property
+    def is_retracted(self) -> bool:
+        """True if every episode was a false alarm, so that it has no outages."""
+        return all(episode.closed_reason == CENTRE_CUT_OFF for episode in self.episodes)
+
+    @property
     def public_updates(self) -> list[TimelineEntry]:
         """The operators' updates for the status page, oldest first. Each retraction removes the newest one."""
         updates: list[TimelineEntry] = []
@@ -383,6 +391,8 @@ class IncidentEvent:
 
 def outages_in(episode: Episode | Incident, service: str | None = None) -> list[tuple[float, float | None]]:
     """Return the outages of an earlier episode, or of an incident's latest. A ``service`` may have none, or several."""
+    if episode.closed_reason == CENTRE_CUT_OFF:
+        return []
     ended_at = episode.ended_at or episode.closed_at
     own = next((part for part in episode.affected if part.service == service), None)
     if service and own is None and episode.affected and isinstance(episode, Episode):

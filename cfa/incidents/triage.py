@@ -15,7 +15,16 @@ import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.actions import ANNOTATIONS, OperatorAction
-from cfa.incidents.incident import AffectedService, EventName, Incident, IncidentEvent, Notify, Severity, TimelineEntry
+from cfa.incidents.incident import (
+    CENTRE_CUT_OFF,
+    AffectedService,
+    EventName,
+    Incident,
+    IncidentEvent,
+    Notify,
+    Severity,
+    TimelineEntry,
+)
 from cfa.incidents.notification import REMINDER
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
 from fivenines_core.model.inventory import Inventory
@@ -146,7 +155,7 @@ class Triage:
         """Return the event's name and the notification to send.
 
         A page is sent unless the incident is muted. An update is sent only if people were paged and the incident is not
-        muted. A resolve is sent whenever people were paged.
+        muted. A resolve is sent whenever people were paged, and again if a resolved page proves to be a false alarm.
         """
         muted = bool(triaged.muted_by)
         if event.notify == "trigger":
@@ -158,7 +167,8 @@ class Triage:
             return event.event, "trigger"
         if event.event in ("closed", "folded"):
             was_paged, triaged.told, triaged.wants, triaged.holds_update = triaged.told, False, False, False
-            return event.event, "resolve" if was_paged else None
+            is_correction = event.reason == CENTRE_CUT_OFF and event.notify == "resolve" and triaged.told_at is not None
+            return event.event, "resolve" if was_paged or is_correction else None
         triaged.holds_update |= muted and event.notify == "update" and bool(event.incident.affected)
         if event.event == "reopened" and event.notify == "update" and not muted:  # a return, announced without a page
             triaged.told = True

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from cfa.incidents.incident import Incident
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import REMINDER, Notification
 from cfa.messages.description import Description, Situation
 from cfa.messages.endings import describe_ending
@@ -83,6 +83,8 @@ def _closing_message(situation: Situation, description: Description, context: Me
         link=Link("Details", context.incident_url(incident.folded_into or incident.id)),
         is_all_clear=not ending.steps,
     )
+    if incident.closed_reason == CENTRE_CUT_OFF:  # its failures and their cost were not real
+        return _with_facts(message, (), *(Fact("Next", step) for step in ending.steps))
     problem = description.title.removeprefix(f"{description.subject}: ")
     facts = [
         *_note_facts(incident, situation.at),

@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
+from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation
 from fivenines_core.model.formatting import duration
@@ -43,6 +44,12 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         return Ending(f"{subject}: now part of a wider incident", lead, ("follow the wider incident",))
     if incident.closed_reason == "witnesses_recused":
         return Ending(f"{subject}: false alarm", "The canaries that reported it were faulty themselves.")
+    if incident.closed_reason == CENTRE_CUT_OFF:
+        lead = (
+            f"From {began} the centre reached nothing, while other locations kept probing. Its failed probes cost no "
+            "error budget. Any outage that the others saw is reported separately."
+        )
+        return Ending(f"{subject}: false alarm, the centre had lost its network", lead, ("check the centre's network",))
     if incident.is_test:
         return Ending(f"{subject} has ended", "Nothing was wrong.")
     if incident.closed_reason == "learned_late":

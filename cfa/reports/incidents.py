@@ -93,7 +93,7 @@ class ReportedIncident:
         """
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
         page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
-        spans = tuple((episode.first_failure_at, episode.closed_at) for episode in episodes)
+        spans = tuple((episode.first_failure_at, episode.closed_at) for episode in episodes if outages_in(episode))
         scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
         inventory = inventory or Inventory()
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)

@@ -42,11 +42,11 @@ def read_incidents(
 def _summarise(
     incidents: Iterable[Incident], inventory: Inventory, start: float, end: float, *, titled: bool = True
 ) -> list[ReportedIncident]:
-    """Summarise those of the span, leaving out fire drills and the monitor's own trouble."""
+    """Summarise those of the span, leaving out fire drills, false alarms and the monitor's own trouble."""
     catalogue = ServiceCatalogue(inventory.services)
     summaries = (
         ReportedIncident.of(incident, inventory, catalogue, titled=titled)
         for incident in incidents
-        if incident.category not in ("monitoring", "fire_drill")
+        if incident.category not in ("monitoring", "fire_drill") and not incident.is_retracted
     )
     return [summary for summary in summaries if summary.overlaps(start, end)]

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, TargetState, Unobserved
+from fivenines_core.wire.series import CutOff, FeedEntry, Reading, RequestFate, TargetState, Unobserved
 
 COLLECTOR = "collector"
 """The host name recorded for data that the collector gathered itself."""
@@ -24,6 +24,8 @@ class ScrapeSubmission:
 
     ``unobserved`` records the scrapes that returned nothing, with the server's name as the endpoint. These records are
     stored in the ledger but left out of the feed, because ``targets`` already shows that a server is not responding.
+
+    ``cut_off`` is the collector's own finding that the centre had lost its network.
     """
 
     zone: str
@@ -31,6 +33,7 @@ class ScrapeSubmission:
     targets: tuple[TargetState, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
     fates: tuple[RequestFate, ...] = ()
+    cut_off: CutOff | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +91,7 @@ def build_feed_entry(
             readings=submission.readings,
             targets=submission.targets,
             fates=submission.fates,
+            cut_off=submission.cut_off,
             excluded=excluded,
         )
     return FeedEntry(

@@ -9,30 +9,28 @@ collector decides when they arrive. A failed check becomes unobserved only if al
 * Another host was reporting and saw the check succeed. For a check that no reporting host runs, it is enough that this
   holds for another check of the silent host.
 
-Anything else counts, and so does whatever is unknown.
+Anything else counts, and so does whatever is unknown. :mod:`collector.ingest.cut_off` covers the centre's own canaries.
 """
 
 import math
 from collections import Counter, deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from itertools import islice
 
 import msgspec
 
+from collector.ingest.cut_off import CutOffDetector
+from collector.ingest.responses import MIN_CUT_SECONDS, START_MARGIN_SECONDS, got_response, response_seconds
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Unobserved
+from fivenines_core.wire.series import Reading, Unobserved
 
 NO_UPLINK = "no_uplink"
 SILENCE_SECONDS = 3.0
 """A longer gap between two batches of a host is a silence."""
-START_MARGIN_SECONDS = 2.0
-"""How far the loss of an uplink may be from the last batch before it: a reporting period, and some clock offset."""
 RECONNECT_SECONDS = 7.0
 """How long a silence can outlast the loss of an uplink, because of the canary's send timeouts and backoff."""
-MIN_CUT_SECONDS = 4.0
-"""A shorter time without responses may be just the pause between two probes."""
 RESULT_VALID_SECONDS = 3_600.0
 """A host's latest result holds until its next result, but no longer than this."""
 SHARED_CHECKS_MAX = 20
@@ -87,7 +85,7 @@ class _Contact:
         for silence in self.silences:
             if oldest <= silence.until:
                 for reading in batch.readings:
-                    for second in _response_seconds(reading):
+                    for second in response_seconds(reading):
                         silence.record_response(second)
 
     def was_reporting(self, at: float, now: float) -> bool:
@@ -150,6 +148,7 @@ class UplinkFilter:
     def __init__(self) -> None:
         self._hosts: dict[str, _Host] = {}
         self._history_count = 0
+        self.centre = CutOffDetector()
 
     def restore_contact(self, host: str, last_batch_at: float) -> None:
         """Record a host's last batch before this process started, unless the host is known already."""
@@ -165,29 +164,37 @@ class UplinkFilter:
             return batch
         self._forget_oldest_hosts()
         host = self._hosts.get(batch.host) or self._hosts.setdefault(batch.host, _Host(_Contact(at, at)))
+        if at - (since := host.contact.last_batch_at) > SILENCE_SECONDS:
+            self.centre.record_return(since, at, self._reporting(since + MIN_CUT_SECONDS, at))
         host.contact.record_batch(batch, at)
         for reading in batch.readings:
             if reading.series.operation is OperationClass.CHECK and reading.series.endpoint not in host.checks:
                 host.checks[reading.series.endpoint] = _CheckHistory()
                 self._history_count += 1
-        batch = self._replace_failures(batch, at) if host.contact.silences else batch
+        batch = self._replace_failures(batch, at) if host.contact.silences or self.centre.latest else batch
+        if trusted:
+            self.centre.record_batch(batch, at)
         for reading in batch.readings if trusted else ():
             if reading.series.operation is OperationClass.CHECK:
                 host.checks[reading.series.endpoint].record(reading)
         return batch
+
+    def _reporting(self, at: float, now: float) -> list[str]:
+        return [name for name, host in self._hosts.items() if host.contact.was_reporting(at, now)]
 
     def _forget_oldest_hosts(self) -> None:
         """Keep within the limits by dropping the hosts that have been silent longest, such as replaced containers."""
         while len(self._hosts) > HOSTS_MAX or self._history_count > HISTORIES_MAX:
             name = min(self._hosts, key=lambda name: self._hosts[name].contact.last_batch_at)
             self._history_count -= len(self._hosts.pop(name).checks)
+            self.centre.forget(name)
 
     def _replace_failures(self, batch: Batch, now: float) -> Batch:
         readings: list[Reading] = []
         unobserved: list[Unobserved] = []
-        host, changed = self._hosts[batch.host], False
+        changed = False
         for reading in batch.readings:
-            dropped = [failure for failure in reading.failures if self._is_uplink_failure(host, failure, now)]
+            dropped = [failure for failure in reading.failures if self._is_uplink_failure(batch.host, failure, now)]
             if not dropped:
                 readings.append(reading)
                 continue
@@ -201,10 +208,12 @@ class UplinkFilter:
             return batch
         return msgspec.structs.replace(batch, readings=tuple(readings), unobserved=(*batch.unobserved, *unobserved))
 
-    def _is_uplink_failure(self, host: _Host, failure: Observation, now: float) -> bool:
-        if failure.operation is not OperationClass.CHECK or _got_response(failure):
+    def _is_uplink_failure(self, name: str, failure: Observation, now: float) -> bool:
+        if failure.operation is not OperationClass.CHECK or got_response(failure):
             return False
-        at, check = failure.at, failure.endpoint
+        host, at, check = self._hosts[name], failure.at, failure.endpoint
+        if self.centre.latest and self.centre.latest.covers(name, at):  # a timeout that ended after the proof
+            return True
         if not any(silence.was_cut_off(at) for silence in host.contact.silences):
             return False
         others = [other for other in self._hosts.values() if other is not host]
@@ -212,10 +221,10 @@ class UplinkFilter:
         if not reporting or _saw_failure(others, check, at):
             return False
         # If no reporting host has a result of this check, any other check of the host can show that it was cut off.
-        shared = (name for other in reporting for name in other.checks if name in host.checks)
+        shared = (each for other in reporting for each in other.checks if each in host.checks)
         return _saw_success(reporting, check, at) or any(
-            _saw_success(reporting, name, at) and not _saw_failure(others, name, at)
-            for name in islice(shared, SHARED_CHECKS_MAX)
+            _saw_success(reporting, each, at) and not _saw_failure(others, each, at)
+            for each in islice(shared, SHARED_CHECKS_MAX)
         )
 
 
@@ -225,31 +234,6 @@ def _saw_failure(hosts: Iterable[_Host], check: str | None, at: float) -> bool:
 
 def _saw_success(hosts: Iterable[_Host], check: str | None, at: float) -> bool:
     return any(check in host.checks and host.checks[check].has_success_for(at) for host in hosts)
-
-
-def _got_response(observation: Observation) -> bool:
-    """Return True if the target sent something. A refusal or a reset may come from the host's own gateway."""
-    return (
-        observation.outcome not in (Outcome.UNREACHABLE, Outcome.TIMEOUT)
-        or observation.status is not None
-        or observation.reason.startswith("certificate_")
-    )
-
-
-def _response_seconds(reading: Reading) -> Iterator[int]:
-    """Yield the seconds in which the reading's target responded.
-
-    A probe that starts without an uplink can succeed once it is back, so its latency is added to its start. A success
-    in the last latency bucket has no known end, and is left out.
-    """
-    if reading.counts.get(Outcome.SUCCESS) and not reading.latency:
-        yield reading.at
-    for bound_ms, count in zip(LATENCY_BOUNDS_MS, reading.latency, strict=False):
-        if count:
-            yield reading.at + int(bound_ms // 1000)
-    for failure in reading.failures:
-        if _got_response(failure) and math.isfinite(ended := failure.at + failure.total_ms / 1000):
-            yield int(ended)
 
 
 def _as_unobserved(failure: Observation) -> Unobserved:

@@ -18,6 +18,7 @@ from pathlib import Path
 import numpy as np
 
 from collector.ingest.batch import Accepted, Duplicate, RejectedError, decide
+from collector.ingest.cut_off import CutOffDetector, Retraction
 from collector.ingest.downtime import LastActivity
 from collector.ingest.sequence import Ranges
 from collector.ingest.server_outcome import ServerOutcome
@@ -37,6 +38,7 @@ from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import database_path, lock, open_for_writing
 from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
+from collector.ledger.retraction import retract
 from collector.ledger.sealing import RESTORED, Sealer
 from collector.ledger.series_numbers import SeriesRegistry
 from collector.ledger.uplink_restore import restore_uplink_filter
@@ -78,6 +80,7 @@ class Ledger:
             self._database.rollback()
         with contextlib.suppress(sqlite3.Error):
             self._database.close()
+        self._uplink_filter.centre = CutOffDetector()  # it must not retract failures that were never stored
         self._database = open_for_writing(self._path)
         self._load()
 
@@ -148,7 +151,15 @@ class Ledger:
         cursor = self._append(batch, at, recused=recused)
         self._store_unobserved(batch.host, batch.zone, batch.unobserved)
         self._store_failures(batch, at, recused=recused)
+        if retraction := self._uplink_filter.centre.find_retraction():
+            self._retract(retraction, at)
         return Stored(cursor, batch)
+
+    def _retract(self, retraction: Retraction, at: float) -> None:
+        """Take the failures of a centre that was cut off out of the counts, and notify the alarm engine."""
+        planned = retract(self._database, self.series_registry, retraction)
+        self._publish_exclusion_changes([each for each in planned if not self.sealer.select_excluded([each])], at)
+        self._append_feed_entry(ScrapeSubmission(zone="", cut_off=retraction.cut_off), at, ())
 
     def _get_seen_sequences(self, sender: tuple[str, str]) -> Ranges:
         if sender not in self._sequences_by_sender:

@@ -27,6 +27,8 @@ def _replay(database: sqlite3.Connection, newest_at: float) -> UplinkFilter:
     uplink_filter = UplinkFilter()
     for body in reversed(_read_newest_entries(database, newest_at - REPLAY_SECONDS_MAX)):
         (entry,) = decode_feed(b"[" + body + b"]")
+        if entry.cut_off:
+            uplink_filter.centre.record_proven(entry.cut_off)
         health = entry.health[0] if entry.health else None
         batch = Batch(
             host=entry.host,

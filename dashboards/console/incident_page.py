@@ -33,6 +33,7 @@ REASON_TEXTS = {
     "blip": "recovered before it would have paged",
     "quiet": "recovered",
     "learned_late": "the results arrived after it had recovered",
+    "centre_cut_off": "false alarm: the centre had lost its network",
     "witnesses_recused": "false alarm: the canaries were faulty",
     "canaries_heard_again": "the canaries report again",
     "no_recent_results": "no results any more; recovery was not confirmed",

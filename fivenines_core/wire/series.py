@@ -116,6 +116,19 @@ class RequestFate:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class CutOff:
+    """A time in which the centre had lost its network, so that the failures of its own canary ``hosts`` mean nothing."""
+
+    hosts: tuple[str, ...]
+    since: float
+    until: float
+
+    def covers(self, host: str, at: float) -> bool:
+        """Return whether a probe that this host started at ``at`` is concerned."""
+        return self.since <= at < self.until and host in self.hosts
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class FeedEntry:
     """One durable, ordered entry of the collector's feed: the contents of one accepted batch or one scrape.
 
@@ -126,6 +139,8 @@ class FeedEntry:
     An *exclusion* is a time span that an operator has removed from the availability statistics. ``excluded`` counts, by
     five-minute interval, the canary attempts that exclusions have newly removed. A negative count means that an
     exclusion was undone. ``readings`` report what was observed, whether excluded or not.
+
+    ``cut_off`` retracts failures of earlier entries. They are counted in ``excluded`` too.
     """
 
     cursor: int
@@ -139,3 +154,4 @@ class FeedEntry:
     targets: tuple[TargetState, ...] = field(default=())
     fates: tuple[RequestFate, ...] = ()
     excluded: tuple[Reading, ...] = ()
+    cut_off: CutOff | None = None

@@ -37,7 +37,7 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], region: str) -
         id=_public_id(region, incident.id),
         state="ongoing" if any(impact.is_open for impact in shown) else "resolved",
         services=tuple(impact.service for impact in shown),
-        started_at=moment(min(spans)[0] if spans else incident.outages()[0][0]),
+        started_at=moment(min(spans)[0] if spans else incident.episodes[0].first_failure_at),
         updated_at=moment(max(changes)),
         outages=tuple(_outage(*span) for span in sorted(spans, key=lambda span: -span[0])),
         updates=tuple(public.Update(at=moment(entry.at), text=entry.note or "") for entry in reversed(updates)),

@@ -34,7 +34,8 @@ class Impact:
 
 def affects_customers(incident: Incident) -> bool:
     """Return whether requests failed or were slow, unlike with an expiring certificate. Blips do not count."""
-    return incident.severity != "watch" and bool(incident.operations or incident.evidence.failures)
+    is_real = incident.severity != "watch" and not incident.is_retracted
+    return is_real and bool(incident.operations or incident.evidence.failures)
 
 
 def impact_of(
@@ -47,8 +48,8 @@ def impact_of(
     """Return an incident's effect on a service. ``windows`` are those that have started and may concern the service."""
     part = next((part for part in incident.affected if part.service == service), None)
     outages = [(start, inf if end is None else end) for start, end in incident.outages(service)]
-    is_open = outages[-1][1] == inf
-    if not affects_customers(incident) or incident.folded_into:
+    is_open = bool(outages) and outages[-1][1] == inf
+    if not (outages and affects_customers(incident)) or incident.folded_into:
         return Impact(service=service, is_outage=False, is_open=is_open)
     planned = []
     for window in windows:

@@ -13,6 +13,7 @@ from typing import Literal
 import msgspec
 
 from cfa.incidents.incident import FailureExample, Severity
+from fivenines_core.wire.series import CutOff
 
 AlertKind = Literal["outage", "chronic", "location"]
 TargetKey = tuple[str, str]
@@ -165,6 +166,12 @@ class Alert(msgspec.Struct, kw_only=True):
     def key(self) -> str:
         """The name of the alert among those of its service."""
         return alert_key(self.kind, self.location)
+
+    def began_in(self, cut_off: CutOff) -> bool:
+        """Return whether it began with failures of a centre that was cut off."""
+        return self.kind != "chronic" and any(
+            cut_off.covers(host, self.started_at) for host in self.counts.failing_hosts
+        )
 
     def record_failing(self, since: float, until: float) -> None:
         """Record a time in which the service was down, or failed a part of its probes."""

@@ -21,7 +21,7 @@ from fivenines_core.model.placement import IsGone, Placement
 from fivenines_core.model.subject import Subject, subject_of
 from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
-from fivenines_core.wire.series import FeedEntry, Reading
+from fivenines_core.wire.series import CutOff, FeedEntry, Reading
 from fivenines_core.wire.steps import decode_steps
 
 SECONDS_PER_MONITOR, MAX_EVALUATION_SECONDS = 0.002, 2.0
@@ -147,6 +147,15 @@ class CheckDetector:
         """Stop counting the failures of a canary host that is no longer trusted."""
         for monitor in self._active.values():
             monitor.distrust(host)
+
+    def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
+        """Undo what a centre without a network caused, and announce at once what the other locations saw instead."""
+        events = self.groups.retract_closed(cut_off, at)
+        false_alerts = [alert for monitor in self._monitors.values() for alert in monitor.retract(cut_off)]
+        events += self.groups.retract_open(cut_off, false_alerts, self._alerts(), at)
+        for monitor in self._active.values():
+            monitor.evaluate(at)
+        return events + self._group(at)
 
     def forget_locations(self, is_gone: IsGone) -> None:
         """Take away the votes of the locations that no longer run a check."""

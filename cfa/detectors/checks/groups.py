@@ -13,10 +13,11 @@ import msgspec
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import RECOVERY_SECONDS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service
+from cfa.detectors.checks.false_alarm import as_false_alarm, earlier_outage, without_false_parts
 from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED, RECOVERY_REASONS
 from cfa.detectors.checks.results import UNLISTED_CHECK
 from cfa.detectors.checks.target import Timing
-from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
     Detection,
@@ -29,6 +30,7 @@ from cfa.incidents.lifecycle import (
 from cfa.incidents.notification import ALREADY_NAMED
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.series import CutOff
 
 SAME_TIME_SECONDS = 10.0
 UPDATE_SECONDS = 60.0
@@ -298,6 +300,32 @@ class IncidentGroups:
         del self.state.open[event.incident.id]
         self.state.closed[event.incident.id] = event.incident
         return event
+
+    def retract_open(
+        self, cut_off: CutOff, false_alerts: Iterable[Alert], alerts: Iterable[Alert], at: float
+    ) -> list[IncidentEvent]:
+        """Take the alerts of a cut-off out of the open incidents. One that has no other ``alerts`` is a false alarm."""
+        events, removed, members = [], _by_incident(false_alerts), _by_incident(alerts)
+        for name, group in list(self.state.open.items()):
+            false = [*removed.get(name, ()), *(alert for alert in group.ended if alert.began_in(cut_off))]
+            for alert in false:
+                self.state.resolved.pop(alert.service, None)
+            group.ended = [alert for alert in group.ended if not alert.began_in(cut_off)]
+            group.ended += [earlier_outage(alert) for alert in false if alert.earlier]
+            if false and name in members:
+                events.append(self._update(group, members[name], "changed", at))
+            elif false and not group.ended:
+                group.incident = as_false_alarm(group.incident, cut_off)
+                events.append(self._close(group, at, CENTRE_CUT_OFF))
+        return events
+
+    def retract_closed(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
+        """Correct the incidents that closed before a cut-off was known."""
+        events = [event for old in self.state.closed.values() if (event := without_false_parts(old, cut_off, at))]
+        self.state.closed |= {event.incident.id: event.incident for event in events}
+        corrected = {event.incident.id for event in events}
+        self.state.resolved = {name: end for name, end in self.state.resolved.items() if end[0] not in corrected}
+        return events
 
     def adopt(self, incident: Incident, alerts: list[Alert], at: float) -> Incident:
         """Take over an open incident from an older snapshot without announcing anything, and return it."""

@@ -59,6 +59,18 @@ class OutageHistory(msgspec.Struct, array_like=True):
         """Return whether a recent outage that was no blip overlaps this time."""
         return any(since < end and start < until for since, until in self.announced)
 
+    def forget(self, since: float, until: float) -> None:
+        """Forget the outages that began in this time, so that others in it can be recorded."""
+        false_ends = [end for start, end in self.announced if since <= start < until]
+        self.spans = [span for span in self.spans if not since <= span[0] < until]
+        self.announced = [span for span in self.announced if not since <= span[0] < until]
+        self.short_outages = [end for end in self.short_outages if not (since <= end < until or end in false_ends)]
+        real_until = max([since, *(end for _, end in self.announced)])
+        self.counted_from, self.recorded_until = (
+            min(self.counted_from, real_until),
+            min(self.recorded_until, real_until),
+        )
+
     def restart(self, at: float) -> None:
         """Count downtime only from ``at`` on."""
         self.spans, self.counted_from = [], at

@@ -2,8 +2,8 @@
 
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. Downtime is counted
 from evidence, between the starts of failed probes, and never from the mere passing of time. Only a good result, an
-operator or the removal of a check ends an alert. If the failing address has left DNS, good results at the check's other
-addresses count. ``docs/guide/alerts.md`` has the rules.
+operator or the removal of a check ends an alert, unless its failures are retracted. If the failing address has left
+DNS, good results at the check's other addresses count. ``docs/guide/alerts.md`` has the rules.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -24,7 +24,7 @@ from cfa.detectors.checks.alert import (
     alert_key,
 )
 from cfa.detectors.checks.history import OutageHistory
-from cfa.detectors.checks.late import LateOutage, LateResults
+from cfa.detectors.checks.late import FailureRun, LateOutage, LateResults
 from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, SPANS, ChronicTest, RecentResults
 from cfa.detectors.checks.results import CheckResults, ServiceResults
 from cfa.detectors.checks.status import ServiceStatus
@@ -34,10 +34,13 @@ from cfa.incidents.removal import IN_FLIGHT_SECONDS, NO_LONGER_WATCHED
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.model.subject import Subject
+from fivenines_core.wire.series import CutOff
 
 MIN_LOCATION_SECONDS = 30.0
 MIN_PARTIAL_RECOVERY_SECONDS = 60.0
 KEPT_RECENT_FAILURES = 32
+HINDSIGHT_SECONDS = 600.0
+"""For this long, late results that a known outage covers are kept, because that one may prove to be a false alarm."""
 RECOVERED, BLIP, LEARNED_LATE = "recovered", "blip", "learned_late"
 RECOVERY_REASONS = (RECOVERED, BLIP, LEARNED_LATE)
 """The reasons for an alert's end that mean that the service is up again."""
@@ -296,21 +299,32 @@ class ServiceMonitor:
 
     def _settle(self, late: LateResults, now: float) -> None:
         """Record the finished outages in late results. An unfinished one waits for its end, unless it has an alert."""
-        self.state.late = None
+        kept: list[FailureRun] = []
         for outage in late.outages(self.results, self.service.quorum):
-            if outage.ended_at < inf:
+            is_known = self._is_known(outage, now)
+            if not is_known and outage.ended_at < inf:
                 self._record_late_outage(outage, now)
-            elif "outage" not in self.state.alerts:
-                self.state.late = LateResults(list(outage.runs), late.arrived_at)
+            elif not is_known or now - late.arrived_at < HINDSIGHT_SECONDS:
+                kept += [run for run in outage.runs if run not in kept]
+        self.state.late = LateResults(kept, late.arrived_at) if kept else None
+
+    def _is_known(self, late: LateOutage, now: float) -> bool:
+        """Return whether an open alert or a recorded outage covers an outage in late results."""
+        history, alert = self.state.history, self.state.alerts.get("outage")
+        if late.ended_at == inf:
+            return alert is not None
+        return (
+            (alert is not None and alert.started_at < late.ended_at)
+            or history.was_announced(late.started_at, late.ended_at)
+            or (self._is_blip(late, now) and late.started_at < history.recorded_until)
+        )
+
+    def _is_blip(self, late: LateOutage, now: float) -> bool:
+        return late.proven_until - late.started_at < self.wait(now)[0]
 
     def _record_late_outage(self, late: LateOutage, now: float) -> None:
-        """Record an outage that was over before its results arrived, unless it is known already."""
-        history, known = self.state.history, self.state.alerts.get("outage")
-        is_blip = late.proven_until - late.started_at < self.wait(now)[0]
-        is_known = (known and known.started_at < late.ended_at) or history.was_announced(late.started_at, late.ended_at)
-        if is_known or (is_blip and late.started_at < history.recorded_until):
-            return
-        outage = late.as_alert(self.service.name, BLIP if is_blip else LEARNED_LATE)
+        """Record an outage that was over before its results arrived."""
+        outage = late.as_alert(self.service.name, BLIP if self._is_blip(late, now) else LEARNED_LATE)
         self._remember_outage(outage, late.ended_at, now)
         self.ended.append(outage)
 
@@ -464,6 +478,28 @@ class ServiceMonitor:
                 if vote.host == host and vote.is_down:
                     vote.failing_since = vote.failed_at
         self.state.recent_results, self.state.isolated = {}, None
+
+    def retract(self, cut_off: CutOff) -> list[Alert]:
+        """Forget the failures of a centre that was cut off, and remove and return the alerts that began with them."""
+        state, targets = self.state, dict(self.results.targets())
+        votes = [(name, vote) for target in targets.values() for name, vote in target.votes.items()]
+        locations = {name for name, vote in votes if vote.host in cut_off.hosts}
+        false_alerts = [state.alerts.pop(key) for key, alert in list(state.alerts.items()) if alert.began_in(cut_off)]
+        if not (sum(target.retract(cut_off) for target in targets.values()) or false_alerts):
+            return []
+        state.history.forget(cut_off.since, cut_off.until)
+        state.recent_failures = [
+            failure for failure in state.recent_failures if not cut_off.covers(failure.example.host, failure.example.at)
+        ]
+        state.recent_results = {name: recent for name, recent in state.recent_results.items() if name not in locations}
+        state.isolated = None
+        if state.late:
+            state.late.runs = [
+                run
+                for run in state.late.runs
+                if not (run.location in locations and cut_off.since <= run.since < cut_off.until)
+            ]
+        return false_alerts
 
     # --- Alerts ---
 

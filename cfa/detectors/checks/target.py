@@ -12,6 +12,8 @@ from math import floor
 
 import msgspec
 
+from fivenines_core.wire.series import CutOff
+
 GRACE_SECONDS = 3.0
 """The time that a result may take from the end of its probe to the alarm engine."""
 RECONNECT_SECONDS = 15.0
@@ -138,6 +140,21 @@ class Target(msgspec.Struct, array_like=True):
         if vote is None:
             vote = self.votes[location] = Vote(host)
         return vote
+
+    def retract(self, cut_off: CutOff) -> bool:
+        """Take back the runs of failures that began in a cut-off, and return whether there were any."""
+        votes = [
+            each
+            for vote in self.votes.values()
+            for each in (vote, *(vote.hosts or {}).values())
+            if cut_off.covers(each.host, each.failing_since)
+        ]
+        for vote in votes:
+            vote.failing_since = vote.failed_at = vote.failed_at if vote.failed_at >= cut_off.until else 0.0
+            vote.resumed_at = max(vote.resumed_at, cut_off.until)
+        if votes and self.down_from >= cut_off.since:
+            self.is_down, self.down_from, self.down_until = False, 0.0, 0.0
+        return bool(votes)
 
     def evaluate(self, at: float, timing: Timing, quorum: int | None, watched_since: float) -> None:
         """Count the votes as of ``at``. ``watched_since`` is the end of the latest gap in the feed."""

@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from cfa.incidents.incident import Incident
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, DeliveryBacklog, Notification, PendingNotification
 
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
@@ -27,11 +27,22 @@ class OutboxRows:
 
     def _save_notification(self, notification: Notification, now: float, origin: str | None = None) -> int:
         identity = (notification.incident.id, notification.notify, notification.n, notification.destination)
-        return self._db.execute(
+        is_new = self._db.execute(
             "INSERT OR IGNORE INTO outbox (incident, notify, n, destination, at, created_at, body, origin) "
             "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
             (*identity, notification.at, now, msgspec.json.encode(notification), origin),
         ).rowcount
+        if is_new and notification.incident.closed_reason == CENTRE_CUT_OFF:
+            self._withdraw_before(notification, now)
+        return is_new
+
+    def _withdraw_before(self, ending: Notification, now: float) -> None:
+        """Abandon a false alarm's undelivered messages, so that only its ``ending`` is sent. Earlier episodes' stay."""
+        self._db.execute(
+            f"UPDATE outbox SET abandoned_at = ?, last_error = 'withdrawn: false alarm' WHERE {_IS_PENDING} "  # noqa: S608
+            "AND incident = ? AND destination = ? AND at >= ? AND number < last_insert_rowid()",
+            (now, ending.incident.id, ending.destination, ending.incident.opened_at),
+        )
 
     def add_notifications(self, notifications: Iterable[Notification], origin: str, now: float) -> int:
         """Add extra notifications and return how many were new. ``origin`` is the reason, such as ``fallback``."""
@@ -90,7 +101,7 @@ class OutboxRows:
         """
         self._db.execute(
             f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
-            "abandoned_at = CASE WHEN created_at < ? THEN ? END WHERE number = ?",
+            "abandoned_at = CASE WHEN created_at < ? THEN ? ELSE abandoned_at END WHERE number = ?",
             (error[:500], next_at, left and msgspec.json.encode(left), now - ABANDON_AFTER_SECONDS, now, number),
         )
         row = self._db.execute("SELECT abandoned_at IS NOT NULL FROM outbox WHERE number = ?", (number,)).fetchone()

@@ -1,0 +1,54 @@
+"""Correct incidents after the centre turns out to have been cut off from the network (pure)."""
+
+from dataclasses import replace
+
+import msgspec
+
+from cfa.detectors.checks.alert import Alert, AlertState
+from cfa.detectors.checks.monitor import RECOVERED
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
+from cfa.incidents.lifecycle import append_event, close_incident
+from fivenines_core.model.formatting import duration, time_of_day
+from fivenines_core.wire.series import CutOff
+
+
+def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
+    """Return an incident that says what really happened, and has cost nothing."""
+    lasted = duration(cut_off.until - cut_off.since)
+    return replace(
+        incident,
+        summary=f"false alarm: the centre had lost its network for {lasted} from {time_of_day(cut_off.since)}",
+        evidence=replace(incident.evidence, budget_burned=0.0),
+        affected=tuple(
+            replace(part, state="recovered", until=max(cut_off.until, part.since or 0.0), budget_burned=0.0, note="")
+            for part in incident.affected
+        ),
+    )
+
+
+def earlier_outage(alert: Alert) -> Alert:
+    """Return the outage that a false alert continued within one incident."""
+    *earlier, (started_at, ended_at) = alert.earlier
+    return msgspec.structs.replace(
+        alert,
+        state=AlertState.HEALTHY,
+        is_failing=False,
+        started_at=started_at,
+        ended_at=ended_at,
+        end_reason=RECOVERED,
+        earlier=earlier,
+    )
+
+
+def without_false_parts(closed: Incident, cut_off: CutOff, at: float) -> IncidentEvent | None:
+    """Return the event that corrects a closed incident, if it needs one. Failures after the cut-off were real."""
+    is_concerned = not set(closed.evidence.hosts).isdisjoint(cut_off.hosts) and closed.closed_reason != CENTRE_CUT_OFF
+    if not is_concerned or (closed.recovery and closed.recovery.last_failure_at >= cut_off.until):
+        return None
+    real = tuple(part for part in closed.affected if part.earlier or (part.since or 0.0) < cut_off.since)
+    if not real:
+        return close_incident(as_false_alarm(closed, cut_off), at, CENTRE_CUT_OFF)
+    if len(real) == len(closed.affected):
+        return None
+    services = tuple(part.service for part in real)
+    return append_event(replace(closed, affected=real, services=services), "updated", at, CENTRE_CUT_OFF)
