@@ -10,6 +10,9 @@ that ring's buckets: 10 s for the 5 min window.
 Each window also has a running sum. New counts are added to the sum, and a bucket is subtracted when it becomes too old
 for the window. Starting a bucket therefore costs O(scopes), adding counts costs only the scopes that they concern, and a
 query costs O(1).
+
+Most scopes have only good reads. A ring therefore has a *column* only for each (node, side, kind) that has had a count,
+which makes it up to six times smaller. All others share column 0, which stays zero.
 """
 
 import datetime as dt
@@ -66,12 +69,29 @@ class RollingWindows:
     def __init__(self) -> None:
         self.capacity = 64
         self._current_buckets: list[int | None] = [None] * len(RESOLUTIONS)
-        self._rings: list[NDArray[np.int32]] = [
-            np.zeros((r.slots, self.capacity, 2, KINDS), np.int32) for r in RESOLUTIONS
-        ]
+        self._clear_rings()
         self.sums: Counts = np.zeros((len(WINDOWS), self.capacity, 2, KINDS), np.int64)
         self._packed_blocks: dict[tuple[int, int], dict[str, Any]] = {}
         """The blocks that have not changed since the last snapshot, by ring and number."""
+
+    def _clear_rings(self) -> None:
+        self._rings: list[NDArray[np.int32]] = [np.zeros((r.slots, 64), np.int32) for r in RESOLUTIONS]
+        self._columns: NDArray[np.intp] = np.zeros((self.capacity, 2, KINDS), np.intp)
+        self._columns_used = 1
+
+    def _columns_for(self, nodes: NDArray[np.intp] | slice, needed: NDArray[np.bool_]) -> NDArray[np.intp]:
+        """Return the ``[row, side, kind]`` columns of ``nodes``, adding those that are ``needed``; rings may move."""
+        columns = self._columns[nodes]
+        missing = needed & (columns == 0)
+        if count := int(np.count_nonzero(missing)):
+            columns[missing] = np.arange(self._columns_used, self._columns_used + count)
+            self._columns[nodes] = columns
+            self._columns_used += count
+            width = self._rings[0].shape[1]
+            if self._columns_used > width:
+                for i, ring in enumerate(self._rings):
+                    self._rings[i] = np.pad(ring, ((0, 0), (0, max(self._columns_used - width, width // 4))))
+        return columns
 
     def reserve(self, nodes: int) -> None:
         """Grow the arrays to hold at least ``nodes`` scopes."""
@@ -79,7 +99,7 @@ class RollingWindows:
             return
         extra = max(nodes - self.capacity, self.capacity // 4)
         self._packed_blocks.clear()
-        self._rings = [np.pad(ring, ((0, 0), (0, extra), (0, 0), (0, 0))) for ring in self._rings]
+        self._columns = np.pad(self._columns, ((0, extra), (0, 0), (0, 0)))
         self.sums = np.pad(self.sums, ((0, 0), (0, extra), (0, 0), (0, 0)))
         self.capacity += extra
 
@@ -113,7 +133,7 @@ class RollingWindows:
         ring = self._rings[i]
         for w in resolution.windows:
             leaving = bucket - WINDOWS[w][1] // resolution.seconds
-            self.sums[w] -= ring[leaving % resolution.slots]
+            self.sums[w] -= ring[leaving % resolution.slots].take(self._columns)
         self._bucket_to_change(i, bucket).fill(0)
 
     def _bucket_to_change(self, i: int, bucket: int) -> NDArray[np.int32]:
@@ -129,6 +149,7 @@ class RollingWindows:
         ``nodes`` names the scope of each row, without repeats. By default a row's index is its scope.
         """
         scopes = slice(len(counts)) if nodes is None else nodes
+        columns = self._columns_for(scopes, counts != 0)
         for i, resolution in enumerate(RESOLUTIONS):
             now = self._current_buckets[i]
             if now is None:
@@ -136,7 +157,7 @@ class RollingWindows:
             bucket = min(int(at // resolution.seconds), now)
             if now - bucket >= resolution.slots:
                 continue
-            self._bucket_to_change(i, bucket)[scopes] += counts.astype(np.int32)
+            self._bucket_to_change(i, bucket)[columns] += counts.astype(np.int32)
             for w in resolution.windows:
                 if now - bucket < WINDOWS[w][1] // resolution.seconds:
                     self.sums[w, scopes] += counts
@@ -157,8 +178,8 @@ class RollingWindows:
                 continue
             first, last = start // resolution.seconds, (start + INTERVAL_SECONDS - 1) // resolution.seconds
             buckets = np.arange(max(first, now - resolution.slots + 1), min(last, now) + 1)
-            index = np.ix_(buckets % resolution.slots, nodes)
-            held = self._rings[i][index].astype(np.int64)
+            slots = (buckets % resolution.slots).reshape(-1, 1, 1, 1)
+            held = self._rings[i][slots, self._columns[nodes]].astype(np.int64)
             before = held.copy()
             for kind in (BAD, GOOD):
                 moved = _apportion(held[..., kind], counts[..., kind]) - _apportion(
@@ -166,7 +187,8 @@ class RollingWindows:
                 )
                 held[..., kind] -= moved
                 held[..., EXCLUDED] += moved
-            self._rings[i][index] = held
+            columns = self._columns_for(nodes, held.any(axis=0))
+            self._rings[i][slots, columns] = held
             for w in resolution.windows:
                 within = buckets > now - WINDOWS[w][1] // resolution.seconds
                 self.sums[w, nodes] += (held - before)[within].sum(axis=0)
@@ -188,7 +210,7 @@ class RollingWindows:
 
     def oldest_count_at(self, node: int) -> float | None:
         """Return the start of the oldest hour in which a scope has counts, or None if it has none."""
-        filled, hourly = np.flatnonzero(self._rings[-1][:, node].any(axis=(1, 2))), RESOLUTIONS[-1]
+        filled, hourly = np.flatnonzero(self._rings[-1][:, self._columns[node]].any(axis=(1, 2))), RESOLUTIONS[-1]
         now = self._current_buckets[-1] or 0
         return float((now - ((now - filled) % hourly.slots).max()) * hourly.seconds) if filled.size else None
 
@@ -199,7 +221,7 @@ class RollingWindows:
         """
         finest, now = RESOLUTIONS[0], self._current_buckets[0] or 0
         buckets = np.arange(starts.start // finest.seconds, starts.stop // finest.seconds)
-        counts = self._rings[0][:, nodes].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
+        counts = self._rings[0][:, self._columns[nodes]].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
         counts[(buckets > now) | (buckets <= now - finest.slots)] = 0
         steps: Counts = np.maximum(counts.reshape(len(starts), -1, KINDS).sum(axis=1), 0)
         return steps
@@ -215,7 +237,7 @@ class RollingWindows:
         width, slots, since = RESOLUTIONS[0].seconds, RESOLUTIONS[0].slots, at
         timely_buckets = set(np.unique(timely // width).tolist())
         for bucket in range(int(at // width) - 1, (self._current_buckets[0] or 0) - slots, -1):
-            counts = self._rings[0][bucket % slots, node].sum(axis=0)
+            counts = self._rings[0][bucket % slots, self._columns[node]].sum(axis=0)
             if bucket in timely_buckets or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
                 break
             if counts[BAD]:
@@ -228,7 +250,10 @@ class RollingWindows:
         if now is None:
             return np.zeros_like(self.sums[0][nodes])
         rows = [(now - back) % RESOLUTIONS[i].slots for back in range(count)]
-        return np.asarray(self._rings[i][:, nodes][rows].sum(axis=0, dtype=np.int64))
+        ring, columns = self._rings[i], self._columns[nodes]
+        if isinstance(nodes, slice):
+            return np.asarray(ring[rows].sum(axis=0, dtype=np.int64).take(columns))
+        return np.asarray(ring[:, columns][rows].sum(axis=0, dtype=np.int64))
 
     def month_to_date(self, at: float, nodes: list[int] | slice = ALL) -> tuple[Counts, bool]:
         """Return the counts so far in the calendar month (UTC) of ``at``, and whether they cover the entire month.
@@ -252,19 +277,32 @@ class RollingWindows:
     def _pack_ring(self, i: int) -> list[dict[str, Any]]:
         ring, blocks = self._rings[i], self._packed_blocks
         starts = range(0, len(ring), BLOCK_SLOTS)
+        empty: dict[str, Any] = {}  # most blocks of a new engine are empty, and compress to the same bytes
         for number, start in enumerate(starts):
             if (i, number) not in blocks:
-                blocks[i, number] = pack(ring[start : start + BLOCK_SLOTS])
+                block = ring[start : start + BLOCK_SLOTS]
+                if block.any():
+                    blocks[i, number] = pack(block.take(self._columns, axis=1))
+                else:
+                    blocks[i, number] = empty = empty or pack(block.take(self._columns, axis=1))
         return [blocks[i, number] for number in range(len(starts))]
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self._current_buckets = state["now"]
         stored = state.get("blocks") or [[ring] for ring in state["rings"]]  # in one piece up to version 11
-        self._rings = [np.concatenate([unpack(block) for block in blocks]) for blocks in stored]
         self._packed_blocks = {}
         self.sums = unpack(state["sums"])
         self.capacity = self.sums.shape[1]
+        self._clear_rings()
+        self._columns_for(ALL, self.sums.any(axis=0))  # nearly all at once, so that the rings are not copied often
+        for i, blocks in enumerate(stored):
+            start = 0
+            for block in map(unpack, blocks):
+                columns = self._columns_for(ALL, block.any(axis=0))
+                used = columns != 0
+                self._rings[i][start : start + len(block), columns[used]] = block[:, used]
+                start += len(block)
 
 
 def _apportion(held: Counts, wanted: Counts) -> Counts:
