@@ -47,7 +47,7 @@ BATCHING_KINDS: frozenset[DestinationKind] = frozenset({"slack", "smtp", "appris
 class Frozen(BaseModel):
     """Base class of settings models: immutable, and rejecting unknown keys."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
 def checked_url(url: str) -> str:

@@ -16,7 +16,7 @@ class Hook(BaseModel):
     ``incident``.
     """
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: str = Field(pattern=r"^[a-z0-9][a-z0-9-]{0,63}$")
     on: ScopeKind
@@ -43,7 +43,7 @@ class Hook(BaseModel):
 class MitigationConfig(BaseModel):
     """The mitigation hooks and their limits. In ``dry_run`` mode decisions are reported but no hook is called."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     mode: Literal["off", "dry_run", "act"] = "dry_run"
     hooks: tuple[Hook, ...] = Field((), max_length=32)

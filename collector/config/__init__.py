@@ -24,7 +24,7 @@ from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
 class HistoryConfig(BaseModel):
     """Storage of the ledger's sealed hours as Parquet files (docs/internals/ledger.md)."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     enabled: bool = Field(
         True,
@@ -51,7 +51,7 @@ class HistoryConfig(BaseModel):
 class CollectorConfig(BaseModel):
     """Settings of the collector: its listening address, the servers that it scrapes, and its storage."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     host: str = Field("127.0.0.1", description="The address to listen on.")
     port: int = Field(8081, ge=1, le=65535, description="The TCP port to listen on.")

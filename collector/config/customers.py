@@ -10,7 +10,7 @@ from fivenines_core.wire.observation import Outcome
 class CustomerConfig(BaseModel):
     """One customer: its name, and the ids by which its applications identify themselves."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: str = Field(min_length=1, max_length=255, description="The customer's name in statistics and reports.")
     ids: tuple[str, ...] = Field(
@@ -25,7 +25,7 @@ class CustomerConfig(BaseModel):
 class CounterRule(BaseModel):
     """A Prometheus counter to ingest from remote write, and the meaning of its labels; a missing one is unknown."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     metric: str = Field(min_length=1)
     level: Literal["attempt", "call"] = "attempt"
@@ -55,7 +55,7 @@ DEFAULT_RULES = (
 class CustomersConfig(BaseModel):
     """The known customers, and the receivers and limits for the metrics that they report."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     known: tuple[CustomerConfig, ...] = Field(
         (),

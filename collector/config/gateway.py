@@ -39,7 +39,7 @@ class ListenAddress(NamedTuple):
 class GatewayConfig(BaseModel):
     """The centre's TLS port, from which joined canaries get their checks and to which they send their results."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     listen: str | None = Field(
         None,

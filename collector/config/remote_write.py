@@ -25,7 +25,7 @@ RESERVED = frozenset(
 class RemoteWriteConfig(BaseModel):
     """One receiver of Prometheus remote write 1.0: Prometheus, VictoriaMetrics, Mimir, Thanos and others."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: str = Field(
         pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$",

@@ -49,7 +49,7 @@ Matching = Annotated[str, AfterValidator(_validate_matchers)]
 class ScrapeTarget(BaseModel):
     """One server's ``/metrics`` page; its series are labelled with ``name`` and ``zone``."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: str
     zone: str
@@ -62,7 +62,7 @@ class ScrapeTarget(BaseModel):
 class ScrapeShare(BaseModel):
     """This collector's part of a scrape list that several collectors share; each server belongs to exactly one."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     of: int = Field(ge=1, le=1000, description="The number of collectors that share the list.")
     mine: int = Field(ge=0, description="This collector's number among them, counting from 0.")
@@ -81,7 +81,7 @@ class ScrapeShare(BaseModel):
 class CountedRequests(BaseModel):
     """The counter of a service's requests, and the meaning of its labels."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     total: Annotated[str, AfterValidator(_validate_selector)] = Field(
         description='the counter of all requests, such as shop_requests_total or shop_requests_total{method!="OPTIONS"}'

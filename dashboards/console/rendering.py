@@ -14,9 +14,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-import jinja2
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
@@ -26,6 +26,9 @@ from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standb
 from dashboards.console.payloads.services import Services
 from fivenines_core.io.responses import accepts_gzip
 from fivenines_core.wire.fleet import Fleet
+
+if TYPE_CHECKING:
+    import jinja2
 
 CACHE_SECONDS = 0.25
 FRAME_CACHE_SECONDS = 10.0
@@ -63,10 +66,15 @@ class Renderer:
     """Renders templates, and briefly caches each rendered page by URL."""
 
     def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient) -> None:
-        self._engine = engine
+        self._config, self._engine = config, engine
         self._time_zone, self._is_distributed, self._frame_expires_at = "UTC", False, 0.0
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
-        self._templates = jinja2.Environment(
+
+    @cached_property
+    def _templates(self) -> "jinja2.Environment":
+        import jinja2  # noqa: PLC0415 - 3 MB, needed only once somebody opens a page
+
+        templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
             autoescape=True,
             undefined=jinja2.StrictUndefined,
@@ -74,10 +82,11 @@ class Renderer:
             lstrip_blocks=True,
             auto_reload=False,
         )
-        self._templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
-        self._templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        self._templates.globals |= {"config": config}
-        self._templates.filters["segment"] = segment
+        templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
+        templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
+        templates.globals |= {"config": self._config}
+        templates.filters["segment"] = segment
+        return templates
 
     def render_text(self, view: View, request: web.Request) -> str:
         """Render a view to text."""

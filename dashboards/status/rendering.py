@@ -1,39 +1,53 @@
 """Render the status page and its badges from their templates (shell)."""
 
+from functools import cache
 from pathlib import Path
-
-import jinja2
+from typing import TYPE_CHECKING
 
 from dashboards.status import wording
 from dashboards.status.source import Snapshot
 from fivenines_core.model.formatting import percent
 from fivenines_core.wire.public_status import Service
 
+if TYPE_CHECKING:
+    import jinja2
+
 PAST_INCIDENTS_SHOWN = 10
-_TEMPLATES = jinja2.Environment(
-    loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
-    autoescape=True,
-    undefined=jinja2.StrictUndefined,
-    trim_blocks=True,
-    lstrip_blocks=True,
-    auto_reload=False,
-)
-_TEMPLATES.globals |= {"wording": wording, "percent": percent}
+
+
+@cache
+def _templates() -> "jinja2.Environment":
+    import jinja2  # noqa: PLC0415 - 3 MB, needed only once somebody opens a page
+
+    templates = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
+        autoescape=True,
+        undefined=jinja2.StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        auto_reload=False,
+    )
+    templates.globals |= {"wording": wording, "percent": percent}
+    return templates
 
 
 def render_page(snapshot: Snapshot, folder: str) -> bytes:
     """Render the page. ``folder`` is the relative address of ``/status/``, with which all links start."""
     summary = snapshot.summary
     past = [incident for incident in summary.incidents if incident.state == "resolved"]
-    page = _TEMPLATES.get_template("page.html").render(
-        snapshot=snapshot,
-        summary=summary,
-        say=wording.Wording(summary),
-        folder=folder,
-        ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
-        recent=past[:PAST_INCIDENTS_SHOWN],
-        older=past[PAST_INCIDENTS_SHOWN:],
-        windows=[window for window in summary.maintenance if window.state in ("in_progress", "scheduled")],
+    page = (
+        _templates()
+        .get_template("page.html")
+        .render(
+            snapshot=snapshot,
+            summary=summary,
+            say=wording.Wording(summary),
+            folder=folder,
+            ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
+            recent=past[:PAST_INCIDENTS_SHOWN],
+            older=past[PAST_INCIDENTS_SHOWN:],
+            windows=[window for window in summary.maintenance if window.state in ("in_progress", "scheduled")],
+        )
     )
     return wording.printable(page).encode()
 
@@ -47,5 +61,5 @@ def render_badge(service: Service, kind: str) -> bytes:
     else:
         colour = "operational" if service.meets_objective else "disrupted"
         value = percent(service.availability) + (f" {wording.period(service)}" if service.watched_since else "")
-    badge = _TEMPLATES.get_template("badge.svg").render(name=service.title, colour=colour, value=value)
+    badge = _templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
     return wording.printable(badge).encode()

@@ -10,15 +10,19 @@ import json
 import urllib.error
 import urllib.parse
 import urllib.request
-from typing import Any, Self
+from collections.abc import Iterable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
-from cfa.config import CfaConfig
 from dashboards.console.banner import JUST_CLOSED_SECONDS
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
+
+if TYPE_CHECKING:
+    from cfa.config import CfaConfig
 
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
@@ -45,13 +49,11 @@ class AlarmEngineClient:
 
     @classmethod
     def from_config(
-        cls, settings: CfaConfig, url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
+        cls, settings: "CfaConfig", url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
     ) -> Self:
         """Create a client for the configured engine; ``token`` defaults to the least privileged readable token."""
-        for token_file in (settings.read_token_file, settings.operator_token_file):
-            if token is None and token_file is not None:
-                with contextlib.suppress(OSError, ValueError):
-                    token = read_token(token_file)
+        if token is None:
+            token = first_readable_token(filter(None, (settings.read_token_file, settings.operator_token_file)))
         return cls(url or f"http://{settings.host}:{settings.port}", timeout_seconds, token)
 
     def status(self) -> dict[str, Any]:
@@ -187,6 +189,14 @@ class AlarmEngineClient:
                 f"Cannot reach the alarm engine at {self._base_url} ({reason}). "
                 "Start `fivenines up` (or `fivenines cfa run`), or pass --cfa."
             ) from error
+
+
+def first_readable_token(files: Iterable[Path]) -> str | None:
+    """Return the token in the first of ``files`` that this user can read."""
+    for file in files:
+        with contextlib.suppress(OSError, ValueError):
+            return read_token(file)
+    return None
 
 
 def _rejection_reason(error: urllib.error.HTTPError) -> str:

@@ -10,18 +10,13 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
-from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
 import typer
-from rich.console import Console
-from rich.live import Live
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
 from fivenines.commands.options import load_config_or_exit, print_warnings, require_runnable_checks
-from fivenines.commands.region_status import render_regions
-from fivenines.commands.status import render_screen
 from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader
@@ -70,25 +65,14 @@ async def run_in_foreground(
             started = True
             greet(instance)
             sys.stdout.flush()
-            await (
-                _print_incident_changes(reloader, since, stop)
-                if quiet or not sys.stdout.isatty()
-                else _show_live_status(reloader, stop)
-            )
+            if quiet or not sys.stdout.isatty():
+                await _print_incident_changes(reloader, since, stop)
+            else:
+                from fivenines.commands.live_status import show_live_status  # noqa: PLC0415 - 3 MB
+
+                await show_live_status(reloader, stop)
             print_progress("stopping")
     print_progress("stopped; nothing is left running")
-
-
-async def _show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
-    with Live(console=Console(), auto_refresh=False) as live:
-        while not stop.is_set():
-            with contextlib.suppress(EngineUnreachable):
-                configs, client = region_configs(reloader.config), AlarmEngineClient.from_config(reloader.config.cfa)
-                build_screen = partial(render_regions, configs) if len(configs) > 1 else partial(render_screen, client)
-                view, _ = await asyncio.to_thread(build_screen, live.console.width)
-                live.update(view, refresh=True)
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(stop.wait(), 1.0)
 
 
 async def _print_incident_changes(reloader: Reloader, since: float, stop: asyncio.Event) -> None:

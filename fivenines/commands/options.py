@@ -1,29 +1,33 @@
 """Options and helpers shared by the commands: loading and checking the configuration (shell)."""
 
 from collections.abc import Iterable
-from contextvars import ContextVar
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from collector.config.gateway import ListenAddress
+from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
-from fivenines.embedded.config_files import check_problems
 from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
 from fivenines_core.io.validation_errors import format_error_list
 
-__all__ = ["FINDING", "USAGE", "JsonOption", "fail", "first_cause", "print_json"]  # imported from here by most commands
-
-ConfigOption = Annotated[
-    Path | None,
-    typer.Option(
-        "--config", "-c", help="The configuration file. Default: ./fivenines.yaml if it exists, else built-in defaults."
-    ),
+# Most commands import these from here.
+__all__ = [
+    "FINDING",
+    "REGION",
+    "USAGE",
+    "ConfigOption",
+    "JsonOption",
+    "RegionOption",
+    "fail",
+    "first_cause",
+    "print_json",
 ]
+
 StateDirOption = Annotated[
     Path | None,
     typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
@@ -39,20 +43,6 @@ ListenOption = Annotated[
 QuietOption = Annotated[
     bool, typer.Option("--quiet", help="Print only progress and incident changes, without the live table.")
 ]
-
-REGION: ContextVar[str | None] = ContextVar("region", default=None)
-"""The ``--region`` option of the current command."""
-
-
-def _choose_region(context: typer.Context, name: str | None) -> None:
-    REGION.set(name)
-    context.find_root().call_on_close(lambda: REGION.set(None))
-
-
-RegionOption = Annotated[
-    str | None, typer.Option("--region", callback=_choose_region, help="Use this region (one of cluster.regions).")
-]
-"""A command only needs to declare this option; :func:`load_effective_config` applies it."""
 
 
 def load_config_or_exit(path: Path | None, state_dir: Path | None = None, purpose: Purpose = FOR_COMMANDS) -> Config:
@@ -79,6 +69,8 @@ def print_warnings(warnings: Iterable[str]) -> None:
 
 def require_runnable_checks(config: Config) -> None:
     """Exit with status 2 if a check lacks a file, a library or a permission on this machine."""
+    from fivenines.embedded.config_files import check_problems  # noqa: PLC0415 - it imports aiohttp and numpy
+
     if problems := format_error_list(check_problems(config)):
         fail(problems)
 

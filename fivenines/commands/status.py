@@ -2,7 +2,9 @@
 
 import contextlib
 import time
+from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 from typing import Annotated
 
 import msgspec
@@ -10,22 +12,17 @@ import typer
 from rich.console import Console, Group, RenderableType
 from rich.live import Live
 
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.options import (
-    FINDING,
-    ConfigOption,
-    JsonOption,
-    RegionOption,
-    fail,
-    load_region_configs,
-    print_json,
-)
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected, first_readable_token
+from fivenines.clients.running import find_running
+from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
+from fivenines.commands.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.overview import render_locations, render_overview, render_service_detail
-from fivenines.commands.region_status import render_regions
 from fivenines.commands.views import render_status
-from fivenines.config.regions import is_witness
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
+
+ScreenBuilder = Callable[[int], tuple[RenderableType, bool]]
+"""Given the width, returns a screen and whether an incident is open."""
 
 
 def status(
@@ -47,14 +44,10 @@ def status(
 
     Example: fivenines status --json
     """
-    configs = load_region_configs(config)
-    client = AlarmEngineClient.from_config(next(iter(configs.values())).cfa, cfa)
-    all_regions = len(configs) > 1 and not (service or detail or cfa)
-    build_screen = (
-        partial(render_regions, configs)
-        if all_regions
-        else partial(render_screen, client, service=service, detail=detail)
-    )
+    client, regions_screen = _connect(config, cfa)
+    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail)
+    if regions_screen and not (service or detail or cfa):
+        build_screen = regions_screen
     console = Console()
     try:
         if as_json:
@@ -75,6 +68,18 @@ def status(
         fail(f"fivenines status: {error}")
     except KeyboardInterrupt:
         raise typer.Exit from None
+
+
+def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, ScreenBuilder | None]:
+    """Return a client for the alarm engine, and the screen of all regions if there are several."""
+    if REGION.get() is None and (running := find_running(path)):
+        return AlarmEngineClient(url or running.url, token=first_readable_token(map(Path, running.token_files))), None
+    from fivenines.commands.options import load_region_configs  # noqa: PLC0415 - slow
+    from fivenines.commands.region_status import render_regions  # noqa: PLC0415
+
+    configs = load_region_configs(path)
+    client = AlarmEngineClient.from_config(next(iter(configs.values())).cfa, url)
+    return client, partial(render_regions, configs) if len(configs) > 1 else None
 
 
 def render_screen(
@@ -124,6 +129,8 @@ def endpoints(
     Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables
     """
     from fivenines.commands.endpoints import export_lines, list_endpoints  # noqa: PLC0415
+    from fivenines.commands.options import load_region_configs  # noqa: PLC0415
+    from fivenines.config.regions import is_witness  # noqa: PLC0415
 
     first, *rest = load_region_configs(config).values()
     first_region, other_regions = (

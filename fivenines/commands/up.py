@@ -7,7 +7,6 @@ import typer
 from cfa.config.destinations import Destination, destinations_by_name
 from collector.config.gateway import ListenAddress
 from fivenines.commands.check_jobs import welcome_lines
-from fivenines.commands.demo import run_demo
 from fivenines.commands.foreground import make_reloader, run_in_foreground
 from fivenines.commands.options import (
     ConfigOption,
@@ -49,6 +48,8 @@ def up(
     if not loaded.services:
         if address or loaded.gateway.listen:
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
+        from fivenines.commands.demo import run_demo  # noqa: PLC0415 - 9 MB that only the demo needs
+
         return run_demo(reloader, quiet=quiet)
     try:
         run(

@@ -47,7 +47,7 @@ DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 class TrafficConfig(BaseModel):
     """Light traffic from two sample applications, so that the bundled store has customers."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     tables: tuple[str, ...] = ("orders", "sessions")
     requests_per_second: float = Field(

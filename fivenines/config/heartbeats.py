@@ -25,7 +25,7 @@ _Duration = Annotated[float, BeforeValidator(_parse_duration, json_schema_input_
 class JobHeartbeat(BaseModel):
     """A job, such as a nightly backup, that reports each run to /ping/TOKEN. One missed or failed run pages."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     every: _Duration | None = Field(None, description="The time from one successful ping to the next, such as 24h.")
     cron: Cron | None = Field(None, description='The schedule as in a crontab, such as "0 2 * * *", instead of every.')

@@ -58,7 +58,7 @@ Mail = Annotated[Destination, BeforeValidator(_expand_mail), _destination_valida
 class Notice(BaseModel):
     """One notification destination: its kind as the key, with its address or settings (docs/guide/delivery.md)."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     mail: Mail | None = Field(
         None,

@@ -23,7 +23,7 @@ from fivenines_core.model.time_zones import TimeZone
 class Watched(BaseModel):
     """The services to monitor and the people to notify (docs/guide/services.md)."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     services: Services = Field(
         {},

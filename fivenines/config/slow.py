@@ -21,7 +21,7 @@ def _parse_limit_ms(value: Any) -> float:
 class _Slow(BaseModel):
     """A latency objective: a response that takes longer than the limit counts as slow."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str)] = Field(
         description="The latency limit, such as 800 ms."

@@ -33,7 +33,7 @@ _SHARED_KEYS = {
 class Unfilled(BaseModel):
     """A :class:`~canary.config.share.Part` for each such check or endpoint, by name, and for each such group."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     targets: dict[str, dict[str, Any]] = {}
     groups: dict[str, dict[str, Any]] = {}

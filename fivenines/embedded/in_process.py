@@ -23,7 +23,7 @@ from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader, ReloadRejected
 from fivenines.embedded.resolved import save, saved_checks
-from fivenines.embedded.runtime import configure_logging, tune_gc
+from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
 from fivenines.embedded.wiring import resolve_monitoring
 
 PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
@@ -41,6 +41,7 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
     Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts. If a component fails, the block ends
     and the error is raised in an ``ExceptionGroup``.
     """
+    keep_heap_small()
     config = reloader.config
     state_dir = config.state_dir.resolve()
     with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
@@ -54,6 +55,7 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
         async with _MonitoringComponents(config, resolved, listen).running(reloader):
+            release_free_memory()
             yield resolved
 
 

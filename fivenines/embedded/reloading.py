@@ -111,7 +111,8 @@ class Reloader:
         purpose: Purpose = EVERYTHING,
     ) -> None:
         self._purpose = purpose
-        self.config, self._settings = config, comparable_settings(config)
+        self.config = config
+        _ = config.cfa.burn_rates  # read them now, so that a reload can tell whether their file has changed
         self._path = path or default_file() or Path("fivenines.yaml")
         self._apply_overrides, self._print_progress = amend, say
         self._hangup = asyncio.Event()
@@ -210,7 +211,7 @@ class Reloader:
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
-            self.config, self._settings = new_config, comparable_settings(new_config)
+            self.config = new_config
             return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=list(new_config.origin.warnings))
         gc.collect()  # closes the files and locks of a partly constructed component
         await _restart_sections(runner, new_config, self.config, sections, rollback=True)
@@ -224,7 +225,7 @@ class Reloader:
         old, new = runner.resolve(self.config), runner.resolve(new_config)
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
-            changed_keys(self._settings, comparable_settings(new_config)),
+            changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
             {"state_dir", "time_zone", "defaults", "services", "notify", *own_sections},
         )
         problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]

@@ -8,6 +8,9 @@ import os
 import tempfile
 from pathlib import Path
 
+import msgspec
+
+from fivenines.clients.running import RUNNING, Running
 from fivenines.config import Config, load
 from fivenines.config.check_names import Settings
 from fivenines.config.origin import Purpose
@@ -33,6 +36,16 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
         (state_dir / VARIABLES).unlink(missing_ok=True)
     _write_private(state_dir / RESOLVED, json.dumps(escape_variables(values), indent=1, ensure_ascii=False))
     _write_private(state_dir / GIVEN, _serialize(given))
+    if given.services:  # the demo may have several regions
+        _write_private(state_dir / RUNNING, msgspec.json.encode(_running(given, resolved)).decode())
+
+
+def _running(given: Config, resolved: Config) -> Running:
+    cfa = resolved.cfa
+    token_files = [str(file.absolute()) for file in (cfa.read_token_file, cfa.operator_token_file) if file]
+    return Running(
+        os.getpid(), str(Path(given.origin.tree.file).resolve()), f"http://{cfa.host}:{cfa.port}", token_files
+    )
 
 
 def _write_private(path: Path, text: str) -> None:

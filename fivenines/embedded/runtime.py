@@ -54,6 +54,14 @@ def keep_heap_small() -> None:
         mallopt(_M_MMAP_THRESHOLD, 128 * 1024)
 
 
+def release_free_memory() -> None:
+    """Make glibc return the free parts of its heap to the system, after work that needed much memory for a moment."""
+    import ctypes  # noqa: PLC0415
+
+    with contextlib.suppress(AttributeError, OSError):  # another C library
+        ctypes.CDLL(None).malloc_trim(0)
+
+
 def run(work: Coroutine[Any, Any, None]) -> None:
     """Run ``work`` on uvloop if it is installed, otherwise on asyncio's default loop, with all the files it may open."""
     raise_file_limit()

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class NatsAccess(BaseModel):
     """Addresses and credentials for connecting to NATS. Requires the ``nats`` extra."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     servers: tuple[str, ...] = Field(
         min_length=1, description="One or more servers of a NATS cluster, as nats://host:4222 or tls://host:4222."
