@@ -8,28 +8,32 @@ A *tick* is one planned probe. A tick that gives no usable result is recorded as
 import asyncio
 import contextlib
 import itertools
-import logging
 import math
 from collections.abc import Iterable
 from time import monotonic
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 from canary.client.clock import Clock
 from canary.client.network import Network
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.config.checks import Check
+from canary.kinds.kind import Kind
 from canary.kinds.runner import CheckRunner
 from canary.open_loop import OpenLoop
+from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult, Recorder
 from canary.schedule.check_retries import CheckRetries
 from canary.schedule.known_checks import KnownChecks
 from canary.schedule.plan import Host
+from canary.schedule.probe_slots import ProbeSlots, Slot, probe_capacity
 from canary.schedule.schedule import Tick, schedules_of
+from canary.self_check.file_shortage import FileShortage
 from canary.web.retry_after import pause_seconds
+from fivenines_core.io.open_files import file_limit
+from fivenines_core.io.restarts import is_stopping, keep_running
 from fivenines_core.wire.observation import Level
-
-logger = logging.getLogger("canary")
+from fivenines_core.wire.own_faults import CANARY_FAULT, OUT_OF_FILES
 
 REFRESH_SECONDS = 10.0
 TIMER_MARGIN_SECONDS = 0.001
@@ -58,6 +62,8 @@ class CheckWorker:
         """Each open runner, with the time at which the last probe of a replaced check ends at the latest."""
         self._checks = self._prepare(config.checks)
         self._retries = CheckRetries(config)
+        self._slots: ProbeSlots[asyncio.Task[None]] = ProbeSlots(self._capacity())
+        self._shortage = FileShortage(host.name, now)
         self._retry_wakeup = asyncio.Event()
         self._retry_wakeup_at = math.inf
         self._extra_number = itertools.count()
@@ -70,8 +76,8 @@ class CheckWorker:
             async with self._group:
                 self._start_schedules(monotonic())
                 self._retries.request_first_probes(self._known_checks().record_start(self._clock.wall()), monotonic())
-                self._group.create_task(self._run_retries())
-                self._group.create_task(self._refresh())
+                self._group.create_task(keep_running(f"retries of {self._host.name}", self._run_retries))
+                self._group.create_task(keep_running(f"connections of {self._host.name}", self._refresh))
         finally:
             self._known_checks().record_stop(self._retries.idle_checks(), self._clock.wall())
 
@@ -91,10 +97,12 @@ class CheckWorker:
         for name, (check, runner) in self._checks.items():
             if name not in kept:
                 runner.forget(name)
+                self._slots.forget(name)
                 ends_at = monotonic() + (check.deadline_seconds or old.deadline_seconds) + 1.0
                 self._unused_from[runner] = max(self._unused_from[runner], ends_at)
         added = self._prepare(check for check in config.checks if check.name not in kept)
         self._checks = kept | added
+        self._slots.capacity = self._capacity()
         previous, self._retries = self._retries, CheckRetries(config)
         if self._open_loop is None:
             return
@@ -120,6 +128,10 @@ class CheckWorker:
         self._unused_from[runner] = 0.0
         return {check.name: _RunningCheck(check, runner) for check in new_checks}
 
+    def _capacity(self) -> int:
+        pooled = sum(check.address_count for check in self._config.checks if check.connection == "pooled")
+        return probe_capacity(file_limit(), pooled_connections=pooled, host_count=self._host_count)
+
     def _known_checks(self) -> KnownChecks:
         folder = self._config.spool.dir
         return KnownChecks(self._config.checks, folder / f"{self._host.name}.checks.json" if folder else None)
@@ -132,12 +144,13 @@ class CheckWorker:
             start=lambda probe: self._start(*probe, Level.ATTEMPT),
             missed=self._recorder.missed,
         )
-        self._group.create_task(self._open_loop.run())
+        self._group.create_task(keep_running(f"schedule of {self._host.name}", self._open_loop.run))
 
     async def _refresh(self) -> None:
         """Periodically renew what pooled checks keep, and close the runners that no check uses any more."""
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
+            self._shortage.poll(monotonic())
             used = {running.runner for running in self._checks.values()}
             for runner, unused_from in list(self._unused_from.items()):
                 if runner not in used and unused_from < monotonic():
@@ -169,19 +182,54 @@ class CheckWorker:
         self._group.create_task(self._probe_safely(tick, running, level, address))
 
     async def _probe_safely(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None) -> None:
+        """Probe if there are files for it. Whatever the probe raises affects only this check."""
+        check = running.check
+        timeout = check.deadline_seconds or self._config.deadline_seconds
+        slot, evicted = self._slots.acquire(check.name, cast("Kind", check).open_files, timeout, monotonic())
+        for other in evicted:
+            _cut_short(other)
+        if slot is None:
+            self._record_no_result(tick, running, level, address, OUT_OF_FILES)
+            return
+        slot.holder = asyncio.current_task()
         try:
-            await self._probe(tick, running, level, address)
-        except Exception:
-            logger.exception("check %s failed by our own fault", tick.cell)
-            if level is Level.ATTEMPT:
-                self._recorder.unobserved(tick.cell, tick.intended, "canary_fault")
+            await self._probe(tick, running, level, address, tick.intended + timeout)
+        except BaseException as error:
+            if slot.holder is None:
+                self._record_no_result(tick, running, level, address, OUT_OF_FILES)
+            elif is_stopping(error):
+                raise
+            else:
+                log_probe_error(check.name, error)
+                self._record_no_result(tick, running, level, address, CANARY_FAULT)
+        finally:
+            slot.holder = None
+            self._slots.release(slot, monotonic())
         self._wake_for_earlier_retry()
 
-    async def _probe(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None) -> None:
+    def _record_no_result(
+        self, tick: Tick, running: _RunningCheck, level: Level, address: str | None, reason: str
+    ) -> None:
+        name, now = running.check.name, monotonic()
+        if reason == OUT_OF_FILES:
+            self._shortage.record_skip(now)
+        try:
+            if level is Level.ATTEMPT:
+                self._recorder.unobserved(tick.cell, tick.intended, reason)
+            elif self._checks.get(name) is running:
+                self._retries.record_no_result(name, address, now)
+                self._wake_for_earlier_retry()
+        except Exception as error:  # noqa: BLE001 -- the recorder may be what failed in the first place
+            log_probe_error(name, error)
+
+    async def _probe(
+        self, tick: Tick, running: _RunningCheck, level: Level, address: str | None, deadline: float
+    ) -> None:
         check, runner = running
         started = self._recorder.started(tick.intended)
-        deadline = tick.intended + (check.deadline_seconds or self._config.deadline_seconds)
         trace, verdict = await runner.run(check, tick.number + self._host.rank, deadline, address)
+        if verdict.reason == OUT_OF_FILES:
+            self._shortage.record_skip(trace.ended)
         result = ProbeResult(
             cell=tick.cell,
             table=check.service or check.name,
@@ -213,3 +261,10 @@ class CheckWorker:
             )
         elif result.level is Level.CONFIRM:
             retries.record_no_result(name, aimed_at, now)
+
+
+def _cut_short(slot: "Slot[asyncio.Task[None]]") -> None:
+    """Cancel an evicted probe. It finds its slot without a holder, and so knows why."""
+    task, slot.holder = slot.holder, None
+    if task is not None:
+        task.cancel()

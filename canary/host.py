@@ -5,6 +5,7 @@ import random
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from time import monotonic
 
 from canary.check_worker import CheckWorker
@@ -31,6 +32,7 @@ from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
 from canary.schedule.plan import Host, cells
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from canary.worker import TableWorker
+from fivenines_core.io.restarts import keep_running
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.fleet import CanaryReport
 from fivenines_core.wire.observation import OperationClass
@@ -104,11 +106,15 @@ class CanaryHost:
     async def run(self) -> None:
         """Run the checks and deliver all results until cancelled. The caller runs and closes ``tables``."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self.selfcheck.run())
+            group.create_task(keep_running(f"self-check of {self.host.name}", self.selfcheck.run))
             group.create_task(self.reporter.run())
             group.create_task(self._checks.run())
             for source in self._confirmation_sources:
-                group.create_task(source.run(self.on_confirmation_request))
+                group.create_task(self.receive_confirmation_requests(source))
+
+    async def receive_confirmation_requests(self, source: ConfirmationSource) -> None:
+        """Handle the requests of one collector until cancelled."""
+        await keep_running(f"confirmations of {self.host.name}", partial(source.run, self.on_confirmation_request))
 
     def apply(self, config: CanaryConfig, paths: PathMap) -> None:
         """Switch to the checks of ``config``, and send the report at once."""

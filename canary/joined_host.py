@@ -70,7 +70,7 @@ class JoinedHost:
         for link in self._centre.links[len(self._links) :]:
             self._links.append(link)
             self._own.reporter.add_transport(self._transport(link))
-            self._group.create_task(self._confirmations(link).run(self._own.on_confirmation_request))
+            self._group.create_task(self._own.receive_confirmation_requests(self._confirmations(link)))
 
     def _with_spool(self, applied: AppliedAssignment) -> CanaryConfig:
         return applied.config.model_copy(update={"spool": self._spool})

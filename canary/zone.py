@@ -4,6 +4,7 @@ import asyncio
 import random
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from canary.client.attempt import HttpClient
 from canary.client.clock import Clock
@@ -16,6 +17,7 @@ from canary.kinds.dynamodb.sdk_stream import SdkStream
 from canary.kinds.dynamodb.store import ProbedTable, build_probed_table
 from canary.self_check.selfcheck import LagTicker
 from canary.worker import TableWorker
+from fivenines_core.io.restarts import keep_running
 
 
 class Zone:
@@ -45,7 +47,7 @@ class Zone:
             group.create_task(self._lag_ticker.run())
             for host in self.hosts:
                 group.create_task(host.run())
-            group.create_task(self._update_gauges())
+            group.create_task(keep_running("metrics of the canary", self._update_gauges))
             while True:
                 probing = group.create_task(self._probe_tables(self._tables, self._table_workers))
                 await self._tables_changed.wait()
@@ -102,15 +104,19 @@ class Zone:
     async def _probe_tables(self, probed_tables: Sequence[ProbedTable], workers: Sequence[TableWorker]) -> None:
         async with asyncio.TaskGroup() as group:
             for probed_table in probed_tables:
-                group.create_task(probed_table.keys.run())
+                label = probed_table.table.label
+                group.create_task(keep_running(f"key discovery of {label}", probed_table.keys.run))
                 if probed_table.table.other_regions:
-                    group.create_task(exchange_heartbeats(workers[0].components, probed_table))
+                    exchange = partial(exchange_heartbeats, workers[0].components, probed_table)
+                    group.create_task(keep_running(f"heartbeats of {label}", exchange))
                 if probed_table.credentials is not None:
-                    group.create_task(probed_table.credentials.keep_updated(probed_table.signer))
+                    renew = partial(probed_table.credentials.keep_updated, probed_table.signer)
+                    group.create_task(keep_running(f"key renewal of {label}", renew))
             if workers:
-                group.create_task(SdkStream(workers[0].components, seed=random.getrandbits(64)).run())
+                stream = SdkStream(workers[0].components, seed=random.getrandbits(64))
+                group.create_task(keep_running("SDK calls of the canary", stream.run))
             for worker in workers:
-                group.create_task(worker.run())
+                group.create_task(keep_running(f"table probes of {worker.components.host.name}", worker.run))
             for probed_table in probed_tables:
                 await probed_table.keys.planned.wait()
             self._report_absence()

@@ -12,6 +12,7 @@ import msgspec
 
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.observation import Outcome, Phase
+from fivenines_core.wire.own_faults import OUT_OF_FILES
 
 DETAIL_LENGTH = 200
 
@@ -95,6 +96,8 @@ def timeout_reason(phase: Phase) -> str:
 
 def errno_reason(number: int | None, phase: Phase) -> str:
     """Return the reason code for an OS error, distinguishing a refused connection from a reset one."""
+    if number in (errno.EMFILE, errno.ENFILE):
+        return OUT_OF_FILES
     default = "connection_reset" if phase not in (Phase.DNS, Phase.TCP) else "connect_failed"
     if phase is Phase.DNS:
         return "dns_unreachable"

@@ -99,15 +99,14 @@ class SdkCredentials:
     def find(self) -> AccessKey:
         """Return the current key. Blocks on files, metadata services and STS. Raises :class:`NoCredentials`."""
         from botocore.credentials import RefreshableCredentials  # noqa: PLC0415
-        from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415
 
         try:
             if not isinstance(self._credentials, RefreshableCredentials):
                 self._credentials = Session(profile=self._profile).get_credentials()
-            if self._credentials is None:
-                raise NoCredentials("neither environment, profile, container nor instance has any")
-            key = self._credentials.get_frozen_credentials()
-        except (BotoCoreError, ClientError, OSError, ValueError) as error:
+            key = self._credentials and self._credentials.get_frozen_credentials()
+        except Exception as error:  # botocore raises a plain RuntimeError for an expired key, and more for odd output
             raise NoCredentials(str(error)) from error
+        if key is None:
+            raise NoCredentials("neither environment, profile, container nor instance has any")
         return AccessKey(key.access_key, key.secret_key, key.token)

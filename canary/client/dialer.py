@@ -14,6 +14,7 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings, IpSettings, ProxySettings
 from canary.config.names import format_address, is_address
+from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
 from fivenines_core.wire.observation import Phase
 
 
@@ -83,6 +84,8 @@ class Dialer:
             try:
                 sock = await open_tcp(asyncio.get_running_loop(), ip, proxy.url.port)
             except OSError as error:
+                if error.errno in OUT_OF_FILES_ERRORS:
+                    raise
                 problem = error.strerror or str(error)
             else:
                 trace.awaited_proxy = None

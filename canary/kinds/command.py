@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path, PurePath
 from time import monotonic
-from typing import Annotated, Literal, Self
+from typing import Annotated, ClassVar, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
@@ -20,12 +20,13 @@ from canary.kinds.kind import MAX_NAME_CHARS, Kind
 from canary.protocols.process_group import MAX_OUTPUT_BYTES, SHELL, run_in_group
 from canary.web.excerpt import MAX_BODY_CHARS
 from canary.web.sent_secrets import MIN_UNNAMED_CHARS, named_secrets
+from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.masking import SECRET_NAME, without_secrets
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.attributes import response_attributes
 from fivenines_core.wire.observation import Phase
-from fivenines_core.wire.own_faults import STILL_RUNNING
+from fivenines_core.wire.own_faults import OUT_OF_FILES, STILL_RUNNING
 
 _CANNOT_EXECUTE = (126, 127)
 """The exit statuses of a shell that cannot execute, or cannot find, a program."""
@@ -53,6 +54,8 @@ class CommandCheck(Kind):
     """A check that runs a command. It succeeds if the exit status is 0."""
 
     keys = ("run",)
+
+    open_files: ClassVar[int] = 4
 
     kind: Literal["command"]
     run: _Text | tuple[_Text, ...] = Field(
@@ -151,7 +154,8 @@ class CommandCheck(Kind):
         try:
             status = await run_in_group(argv, env, self.cwd, output)
         except OSError as error:
-            raise AttemptFailed("command_not_started", f"{self._program_name}: {error.strerror}") from error
+            reason = OUT_OF_FILES if error.errno in OUT_OF_FILES_ERRORS else "command_not_started"
+            raise AttemptFailed(reason, f"{self._program_name}: {error.strerror}") from error
         probe.trace.http_ms = (monotonic() - began) * 1000
         if status:
             reason = "command_not_started" if status in _CANNOT_EXECUTE else "command_failed"

@@ -24,6 +24,8 @@ class Kind(Check):
     schemes: ClassVar[tuple[str, ...]] = ()
     keys: ClassVar[tuple[str, ...]] = ()
     example: ClassVar[str] = ""
+    open_files: ClassVar[int] = 1
+    """The files that one waiting probe holds."""
 
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:

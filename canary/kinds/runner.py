@@ -11,6 +11,7 @@ from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config.checks import Check
 from canary.kinds.kind import Kind
+from canary.reporting.probe_errors import log_probe_error
 from canary.schedule.plan import Host
 
 
@@ -42,7 +43,13 @@ class CheckRunner:
 
     async def refresh(self, seconds: float) -> None:
         """Let the checks with pooled connections renew what they keep."""
-        await asyncio.gather(*(check.refresh(self._tools, seconds) for check in self._refreshed))
+        await asyncio.gather(*(self._refresh(check, seconds) for check in self._refreshed))
+
+    async def _refresh(self, check: Kind, seconds: float) -> None:
+        try:
+            await check.refresh(self._tools, seconds)
+        except Exception as error:  # noqa: BLE001 -- the check keeps what it has
+            log_probe_error(check.name, error)
 
     def forget(self, name: str) -> None:
         """Stop refreshing a check that was removed or replaced."""

@@ -51,6 +51,7 @@ class HttpTransport:
         path = parts.path.rstrip("/")
         self._post_head = (
             f"POST {path}/v1/batches HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
+            "Durability: relaxed\r\n"  # successes need not be synced before the response
         )
         self._ready_head = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n"
         self._connection: HttpConnection | None = None

@@ -27,7 +27,7 @@ from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.own_faults import OWN_FAULTS, STILL_RUNNING
+from fivenines_core.wire.own_faults import HOST_FAULTS, OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
 STOOD_STILL_SECONDS = 5.0
@@ -62,7 +62,7 @@ def _is_own_fault(result: ProbeResult) -> bool:
     reason = result.verdict.reason
     if result.cell.operation is OperationClass.CHECK:
         return reason in OWN_FAULTS or reason == STILL_RUNNING
-    return reason == "no_network"
+    return reason in HOST_FAULTS
 
 
 def _round(milliseconds: float) -> float:

@@ -188,6 +188,8 @@ class Spool:
         for content in self._storage.take(MAX_BATCH_COST):
             readings += content.readings
             unobserved += content.unobserved
+        if not (readings or unobserved or self._health) and len(self._storage):
+            return  # the queue cannot be read just now
         health, self._health = self._health, None
         batch = Batch(
             host=self._host,

@@ -9,7 +9,7 @@ A host's folder holds:
 
 A slot stores the batch and the queue's read position in one record, so a kill -9 between any two writes neither loses
 nor duplicates results. Without ``fsync``, a power failure may lose or duplicate the last half minute. If a write fails,
-the error is logged once, and results wait in memory, up to a limit.
+it is reported as a trouble, and results wait in memory, up to a limit.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ import logging
 import os
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO
 
@@ -26,7 +26,11 @@ from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, BoundBatch, co
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool_frames import HEAD_BYTES, Slot, SpoolRecord, frames, length_of, pack, pack_slot, read_slot
 from fivenines_core.io.durable_files import make_folder, sync_data, sync_folder
+from fivenines_core.io.full_disk import unless_disk_full
+from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.codec import WireError, decode_batch
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("canary")
 
@@ -71,7 +75,6 @@ class DiskStore:
         self._last_entry = self._batched_upto = self._slot_serial = self._last_segment = 0
         self._taken_upto = 0
         self._put_at = self._reported_at = 0.0
-        self._healthy = True
         self.last_at: float | None = None
         self.earlier: list[BoundBatch] = []
         self._recover()
@@ -137,7 +140,10 @@ class DiskStore:
         for segment in self._segments:
             if segment.read_offset >= segment.size:
                 continue
-            frame = _read(segment)
+            try:
+                frame = _read(segment)
+            except OSError:
+                return None
             if frame is not None:
                 return segment, frame
             logger.error("%s: %d records are damaged and lost", segment.path, segment.unread_count)
@@ -162,8 +168,9 @@ class DiskStore:
             self._last_entry += 1
             self._memory.append((self._last_entry, now, lost, cost(lost)))
             self._memory_cost += cost(lost)
-        while self.bytes_on_disk > self._max_bytes and len(self._segments) > 1:
-            self._drop_oldest(now)
+        with contextlib.suppress(OSError):  # out of files: the next entry tries again
+            while self.bytes_on_disk > self._max_bytes and len(self._segments) > 1:
+                self._drop_oldest(now)
 
     def _append(self, record: bytes, number: int) -> bool:
         try:
@@ -210,11 +217,11 @@ class DiskStore:
 
     def _drop_oldest(self, now: float) -> None:
         """Drop the oldest segment, and append one record that names it and counts its results as unobserved."""
-        segment = self._segments.popleft()
-        rest = []
+        segment, rest = replace(self._segments[0]), []
         while (frame := _read(segment)) is not None:
             segment.read_offset += HEAD_BYTES + len(frame.payload)
             rest.append(_content(frame))
+        self._segments.popleft()
         lost = summarize_dropped(rest, SPOOL_FULL)
         if lost.unobserved:
             self._last_entry += 1
@@ -276,9 +283,12 @@ class DiskStore:
             self._track_write_error(None)
 
     def _track_write_error(self, error: OSError | None) -> None:
-        if error is not None and self._healthy:
-            logger.error("the spool cannot be written, reports wait in memory only: %s", error)
-        self._healthy = error is None
+        component = f"canary {self._folder.name}"
+        if error is None:
+            TROUBLES.clear(TroubleKind.CANNOT_STORE, component)
+        elif error.errno not in OUT_OF_FILES_ERRORS:
+            detail = f"{self._folder} cannot be written, so results wait in memory only: {error.strerror}"
+            TROUBLES.report(TroubleKind.CANNOT_STORE, component, detail)
 
     # --- recovery after a restart ---
 
@@ -300,7 +310,8 @@ class DiskStore:
         self._last_entry = max(self._last_entry, self._batched_upto)
         self.last_at = max(times, default=None)
         self._put_at = self._reported_at = self.last_at or 0.0
-        self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
+        with unless_disk_full("the spool's position"):  # the old slots then keep it
+            self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
 
     def _start_slots(self, done: list[Path]) -> None:
         """Save the queue's read position in a slot of its own, then delete the finished slots that held it."""
@@ -361,14 +372,16 @@ def _write_all(fd: int, data: bytes, offset: int) -> None:
 
 
 def _read(segment: _Segment) -> SpoolRecord | None:
-    """Return the segment's next unread record, or None at its end or at a damaged record."""
+    """Return the segment's next unread record, or None at its end or if damaged. Raises OSError if out of files."""
     if segment.read_offset >= segment.size:
         return None
     try:
         with segment.path.open("rb", buffering=0) as file:
             head = os.pread(file.fileno(), HEAD_BYTES, segment.read_offset)
             data = head + os.pread(file.fileno(), max(0, length_of(head)), segment.read_offset + HEAD_BYTES)
-    except OSError:
+    except OSError as error:
+        if error.errno in OUT_OF_FILES_ERRORS:
+            raise
         return None
     return next((frame for _, frame in frames(data)), None)
 

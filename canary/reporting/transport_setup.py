@@ -25,6 +25,7 @@ from canary.reporting.spool_files import DiskStore
 from canary.reporting.transport import Transport
 from canary.schedule.plan import Host
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.nats_access import require_packages
 from fivenines_core.io.reloading import ReloadingValue
 
@@ -77,8 +78,9 @@ def spool_for(config: CanaryConfig, host: Host, boot: str, host_transports: Sequ
     reported_until = None
     if config.spool.dir is not None:
         folder = config.spool.dir / host.name
-        store = disk = DiskStore(folder, max_bytes=config.spool.max_bytes, fsync=config.spool.fsync)
-        earlier, reported_until = disk.earlier, disk.last_at
+        with unless_disk_full(f"a new spool in {folder}, so results wait in memory until the next start"):
+            store = disk = DiskStore(folder, max_bytes=config.spool.max_bytes, fsync=config.spool.fsync)
+            earlier, reported_until = disk.earlier, disk.last_at
     doubt = config.spool.doubt_seconds
     spool = Spool(host.name, host.zone, boot, names, store=store, earlier=earlier, doubt_seconds=doubt)
     return ResultTransport(spool, host_transports, reported_until)

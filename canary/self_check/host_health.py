@@ -123,6 +123,9 @@ class LagLog:
         """
         lost = woke - expected + suspended
         if lost * 1000 > LAG_SUSPECT_MS:
+            if self._stalls and self._stalls[-1][0] == expected:  # the same stall, seen again by a later probe
+                _, stop, earlier = self._stalls.pop()
+                woke, lost = max(woke, stop), max(lost, earlier)
             self._stalls.append((expected, woke, lost))
         while self._stalls and self._stalls[0][1] < woke - self._keep_seconds:
             self._stalls.popleft()

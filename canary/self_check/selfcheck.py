@@ -6,10 +6,9 @@
 import asyncio
 import contextlib
 import logging
-import resource
+import os
 import time
 from collections.abc import Callable, Collection, Mapping
-from pathlib import Path
 from time import monotonic
 
 import msgspec
@@ -22,6 +21,7 @@ from canary.client.response import MalformedHttp
 from canary.client.trace import AttemptFailed
 from canary.config.names import is_address
 from canary.self_check.host_health import EchoResult, HostHealth, LagLog, SelfCheckResult
+from fivenines_core.io.open_files import file_limit
 from fivenines_core.wire.series import Health
 
 logger = logging.getLogger("canary")
@@ -32,7 +32,6 @@ EARLY_CHECK_GAP_SECONDS = 2.0
 ECHO_TIMEOUT_SECONDS = 0.5
 LOOKUP_TIMEOUT_SECONDS = 0.5
 LAG_TICK_SECONDS = 0.1
-_OPEN_FILES = Path("/dev/fd")
 
 
 def suspended_seconds() -> float:
@@ -263,8 +262,7 @@ class SelfCheckRunner:
 
 def _fd_usage() -> float:
     """Return the number of open files as a fraction of the limit, or 0 if the system does not report it."""
-    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     try:
-        return sum(1 for _ in _OPEN_FILES.iterdir()) / limit if limit > 0 else 0.0
+        return len(os.listdir("/dev/fd")) / file_limit()  # noqa: PTH208 -- a Path for each of thousands is slow
     except OSError:
         return 0.0

@@ -58,6 +58,12 @@ WORDING = {
         "change cfa.pair.name on one of them, and restart it",
         "named differently",
     ),
+    TroubleKind.COMPONENT_FAILED: Wording(
+        "component of fivenines",
+        "a component of fivenines failed and is restarted",
+        "Its work pauses until it runs again.",
+        "read the error in the log of fivenines, and report it if the cause is not on your machine",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

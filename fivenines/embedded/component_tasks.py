@@ -3,13 +3,14 @@
 import asyncio
 import contextlib
 from abc import abstractmethod
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable
 
 from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.reloading import ComponentRunner, Reloader
+from fivenines_core.io.restarts import keep_running
 
 READY_TIMEOUT_SECONDS = 10.0
 
@@ -17,14 +18,17 @@ READY_TIMEOUT_SECONDS = 10.0
 class ComponentTasks(ComponentRunner):
     """Base class that runs each component as a task.
 
-    A failure during startup is raised by :meth:`start`; a later failure ends the :meth:`running` block. ``listen``
-    is the option ``--listen``.
+    A failure during startup is raised by :meth:`start`; after a later failure, the component is restarted if
+    ``restarts_components``, and otherwise the :meth:`running` block ends. ``listen`` is the option ``--listen``.
     """
+
+    restarts_components = False
 
     def __init__(self, listen: ListenAddress | None = None) -> None:
         self.gateway = EmbeddedGateway(listen)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._group = asyncio.TaskGroup()
+        self._distributed: Config | None = None
 
     @abstractmethod
     async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
@@ -49,15 +53,24 @@ class ComponentTasks(ComponentRunner):
 
         A timeout is not an error: the component may be held up by the very outage that it has to report.
         """
-        ready = asyncio.Event()
-        work = self.gateway.run(config, ready) if component.kind == "gateway" else self.run(component, config, ready)
-        task = self._tasks[component.name] = asyncio.create_task(work)
+        ready, has_started = asyncio.Event(), False
+
+        def work() -> Awaitable[None]:
+            if component.kind != "gateway":
+                return self.run(component, config, ready)
+            if not has_started:
+                self._distributed = config
+            return self.gateway.run(self._distributed or config, ready)
+
+        supervised = keep_running(component.name, work, lambda: has_started and self.restarts_components)
+        task = self._tasks[component.name] = asyncio.create_task(supervised)
         task.add_done_callback(lambda _: ready.set())
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(READY_TIMEOUT_SECONDS):
                 await ready.wait()
         if task.done():
             self._tasks.pop(component.name).result()
+        has_started = True
         self._group.create_task(_propagate_failure(task))
 
     async def stop(self, component: ComponentSpec) -> None:
@@ -67,6 +80,7 @@ class ComponentTasks(ComponentRunner):
     async def distribute(self, resolved: Config) -> None:
         """Hand the new assignments to the gateway, if it runs here."""
         if "gateway" in self._tasks:
+            self._distributed = resolved
             await self.gateway.publish(resolved)
 
     async def _cancel_and_wait(self, name: str) -> None:

@@ -25,6 +25,7 @@ from fivenines.embedded.reloading import Reloader, ReloadRejected
 from fivenines.embedded.resolved import save, saved_checks
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
 from fivenines.embedded.wiring import resolve_monitoring
+from fivenines_core.io.full_disk import unless_disk_full
 
 PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
 
@@ -38,8 +39,8 @@ def log_file(state_dir: Path) -> Path:
 async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None) -> AsyncIterator[Config]:
     """Run all monitoring components for the duration of the block, and yield the resolved configuration.
 
-    Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts. If a component fails, the block ends
-    and the error is raised in an ``ExceptionGroup``.
+    Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts. If a component fails to
+    start, its error is raised in an ``ExceptionGroup``. One that fails later is restarted.
     """
     keep_heap_small()
     config = reloader.config
@@ -48,8 +49,9 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
         preflight.check_ports(_with_gateway(config, EmbeddedGateway(listen)))
         secrets.ensure(state_dir)
         resolved = resolve_monitoring(keep_check_names(config, saved_checks(state_dir)), state_dir)
-        save(state_dir, config, resolved)
         configure_logging(LogFile(log_file(state_dir)))
+        with unless_disk_full("the settings for other commands"):
+            save(state_dir, config, resolved)
         for program in PROGRAMS:  # imported late, because most commands need none of them
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
@@ -67,6 +69,8 @@ def _with_gateway(config: Config, gateway: EmbeddedGateway) -> tuple[ComponentSp
 
 
 class _MonitoringComponents(ComponentTasks):
+    restarts_components = True
+
     def __init__(self, given: Config, resolved: Config, listen: ListenAddress | None = None) -> None:
         super().__init__(listen)
         self._current = self._previous = (given, resolved)

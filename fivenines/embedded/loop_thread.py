@@ -29,7 +29,8 @@ async def run_in_own_loop(run: Run, ready: asyncio.Event) -> None:
     try:
         await asyncio.shield(thread)
     except asyncio.CancelledError:
-        thread_loop.call_soon_threadsafe(task.cancel)
+        with contextlib.suppress(RuntimeError):  # the loop has just closed
+            thread_loop.call_soon_threadsafe(task.cancel)
         await thread
         raise
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from cluster.config.topology import Address
 from cluster.storage.format import OtherFormat, check
 from fivenines.embedded.component_specs import ComponentSpec
+from fivenines_core.io.full_disk import unless_disk_full
 
 
 class StartupConflict(Exception):
@@ -32,8 +33,9 @@ def lock_state_dir(state_dir: Path, console_url: str) -> Iterator[None]:
             raise StartupConflict(_already_running_message(state_dir, file.name)) from error
         file.seek(0)
         file.truncate()
-        json.dump({"pid": os.getpid(), "started_at": time.time(), "console": console_url}, file)
-        file.flush()
+        holder = json.dumps({"pid": os.getpid(), "started_at": time.time(), "console": console_url})
+        with unless_disk_full("the process id"):
+            os.write(file.fileno(), holder.encode())
         yield
         file.truncate(0)
 

@@ -15,6 +15,7 @@ class TroubleKind(StrEnum):
     BACKUP_FAILED = "backup_failed"
     EVALUATION_FAILED = "evaluation_failed"
     ENGINE_NAME_TAKEN = "engine_name_taken"
+    COMPONENT_FAILED = "component_failed"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 

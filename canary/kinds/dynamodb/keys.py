@@ -17,9 +17,10 @@ from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.kinds.dynamodb import requests
+from canary.reporting.probe_errors import log_probe_error
 from canary.schedule.plan import PartitionKey, candidate_key, should_keep_searching
 from fivenines_core.wire.observation import Connection
-from fivenines_core.wire.own_faults import OWN_FAULTS
+from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 
 logger = logging.getLogger("canary")
 
@@ -118,15 +119,19 @@ class KeyDiscovery:
 
     async def _partition_of(self, pk: str) -> str | None:
         """Return the partition of ``pk``, retrying through all endpoints until one responds."""
-        began = complained = monotonic()
+        complained = monotonic()
         while True:
-            problem, headers = await self._read_key(pk)
+            try:
+                problem, headers = await self._read_key(pk)
+            except Exception as error:  # noqa: BLE001 -- the probes then start with arbitrary keys
+                log_probe_error(self._table.label, error)
+                problem, headers = OWN_FAULTS[CANARY_FAULT], {}
             if problem is None:
                 return headers.get("x-partition")
             self._turn, self.problem = self._turn + 1, problem
             if monotonic() - complained >= COMPLAIN_SECONDS:
                 complained = monotonic()
-                logger.warning("no keys of %s yet after %.0f s: %s", self._table.label, complained - began, problem)
+                logger.warning("no keys of %s yet: %s", self._table.label, problem)
                 if not self.keys:
                     self.keys = self._arbitrary_keys()
                     self.planned.set()

@@ -8,7 +8,7 @@ canary is misconfigured, and the attempt counts as neither good nor bad.
 
 from typing import Generic, NamedTuple, TypeVar
 
-from fivenines_core.wire.own_faults import OWN_FAULTS
+from fivenines_core.wire.own_faults import HOST_FAULTS, OWN_FAULTS
 
 WAIT_SECONDS = 3.0
 LIST_TABLES = "DynamoDB_20120810.ListTables"
@@ -39,12 +39,8 @@ class RejectionTracker(Generic[T]):
 
     def hold(self, attempt: T, at: float, reason: str, target: str) -> bool:
         """Hold an attempt that failed at ``at``. Return False, without holding it, if it should be recorded at once."""
-        # Without a network nothing was rejected. A table that existed and then vanished is not a setup mistake.
-        if (
-            reason not in OWN_FAULTS
-            or reason == "no_network"
-            or (reason == "table_missing" and TABLE in self._accepted)
-        ):
+        # Without a connection nothing was rejected. A table that existed and then vanished is not a setup mistake.
+        if reason not in OWN_FAULTS or reason in HOST_FAULTS or (reason == "table_missing" and TABLE in self._accepted):
             return False
         rejected = {"permission_missing": target, "table_missing": TABLE}.get(reason, KEY)
         self._waiting.append(_HeldAttempt(at, reason, rejected, attempt))

@@ -7,7 +7,6 @@ is the combination of endpoint, operation and connection type under which a resu
 
 import asyncio
 import itertools
-import logging
 import random
 from time import monotonic
 
@@ -20,12 +19,11 @@ from canary.kinds.dynamodb.probes import OperationBuilder, PendingOperation, Pro
 from canary.kinds.dynamodb.retries import FailedAttempt, RetryPolicy
 from canary.kinds.dynamodb.store import ProbedTable
 from canary.kinds.dynamodb.table_probes import verdict_of
+from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult
 from canary.schedule.plan import Cell
 from fivenines_core.wire.observation import Connection, Level, OperationClass
-from fivenines_core.wire.own_faults import OWN_FAULTS
-
-logger = logging.getLogger("canary")
+from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 
 OPERATIONS = (OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ)
 MAX_CALLS = 64
@@ -80,9 +78,9 @@ class SdkStream:
         self._free_slots -= 1
         try:
             await self._run_attempts(cell, number, intended)
-        except Exception:
-            logger.exception("call of %s failed by our own fault", cell)
-            self._components.recorder.unobserved(cell, intended, "canary_fault")
+        except Exception as error:  # noqa: BLE001 -- counted as unobserved; other calls continue
+            log_probe_error(cell.endpoint, error)
+            self._components.recorder.unobserved(cell, intended, CANARY_FAULT)
         finally:
             self._free_slots += 1
 

@@ -25,12 +25,13 @@ from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.probes import KEYED, OperationBuilder, PendingOperation, ProbeTurn, check_content
 from canary.kinds.dynamodb.rejections import WAIT_SECONDS, RejectionTracker
 from canary.kinds.dynamodb.store import ProbedTable
+from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult
 from canary.schedule.extra_probes import Confirmation, QuarantineTarget
 from canary.schedule.plan import PartitionKey, address_index
 from canary.schedule.schedule import Tick
 from fivenines_core.wire.observation import Level, Phase
-from fivenines_core.wire.own_faults import OWN_FAULTS
+from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 
 logger = logging.getLogger("canary")
 
@@ -212,8 +213,8 @@ class TableProber:
     def _record_internal_error(
         self, error: Exception, tick: Tick, quarantined: QuarantineTarget | None, confirmation: Confirmation | None
     ) -> None:
-        logger.error("probe of %s failed by our own fault", tick.cell, exc_info=error)
-        self._record_unobserved("canary_fault", tick, quarantined, confirmation)
+        log_probe_error(tick.cell.endpoint, error)
+        self._record_unobserved(CANARY_FAULT, tick, quarantined, confirmation)
 
     def _record_setup_fault(
         self,

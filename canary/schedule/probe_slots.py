@@ -1,0 +1,100 @@
+"""Share a canary host's open files among its waiting probes, so that hanging checks crowd out no others (pure).
+
+A check is *slow* if its latest probe kept a file open for long. While files are scarce, slow checks take turns, so each
+is still probed and can page. A probe of any other check takes the place of a slow one if it must. Times are monotonic.
+"""
+
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+SLOW_SECONDS = 0.5
+MIN_RESERVED_FILES = 112
+MIN_CAPACITY = 8
+
+T = TypeVar("T")
+
+
+def probe_capacity(file_limit: int, *, pooled_connections: int, host_count: int) -> int:
+    """Return the files that one host's probes may hold. The rest is for the spool, collector, engine and destinations."""
+    reserved = max(MIN_RESERVED_FILES, file_limit // 4)
+    return max(MIN_CAPACITY, (file_limit - reserved) // host_count - pooled_connections)
+
+
+@dataclass(slots=True, eq=False)
+class Slot(Generic[T]):
+    """The files held by one probe of ``check``. ``holder`` is for the caller's use."""
+
+    check: str
+    files: int
+    since: float
+    holder: T | None = None
+
+
+class ProbeSlots(Generic[T]):
+    """The waiting probes of one host, which together hold at most ``capacity`` files."""
+
+    def __init__(self, capacity: int) -> None:
+        self.capacity = capacity
+        self._used = 0
+        self._slots: dict[Slot[T], None] = {}
+        """In the order of their start."""
+        self._latest: dict[str, Slot[T]] = {}
+        self._slow: dict[str, Slot[T]] = {}
+        """The latest slot of each slow check."""
+
+    def acquire(
+        self, check: str, files: int, timeout_seconds: float, at: float
+    ) -> tuple[Slot[T] | None, list[Slot[T]]]:
+        """Return the slot for a probe, or None if it must be skipped, and the slots whose probes must end for it."""
+        if (waiting := self._latest.get(check)) and at - waiting.since >= SLOW_SECONDS:
+            self._slow[check] = waiting
+        evicted: list[Slot[T]] = []
+        if self._used + files > self.capacity // 2:
+            if check in self._slow:
+                if not self._has_turn(self._slow[check], timeout_seconds, at):
+                    return None, []
+            elif self._used + files > self.capacity:
+                evicted = self._evict(self._used + files - self.capacity, at)
+                if not evicted:
+                    return None, []
+        slot = self._latest[check] = Slot(check, files, at)
+        self._slots[slot] = None
+        self._used += files
+        if check in self._slow:
+            self._slow[check] = slot
+        return slot, evicted
+
+    def release(self, slot: Slot[T], at: float) -> None:
+        """Free the files of a probe that has ended. An evicted slot is free already."""
+        if slot not in self._slots:
+            return
+        del self._slots[slot]
+        self._used -= slot.files
+        if self._latest.get(slot.check) is slot:
+            del self._latest[slot.check]
+        if at - slot.since >= SLOW_SECONDS:
+            self._slow.setdefault(slot.check, slot)
+        else:
+            self._slow.pop(slot.check, None)
+
+    def forget(self, check: str) -> None:
+        """Stop counting a removed or replaced check as slow."""
+        self._slow.pop(check, None)
+
+    def _has_turn(self, last: Slot[T], timeout_seconds: float, at: float) -> bool:
+        """Space each slow check's probes so that together they fit into their share, even if all of them time out."""
+        share = self.capacity * 7 / 8
+        spacing = timeout_seconds * last.files * len(self._slow) / share
+        return self._used + last.files <= share and at - last.since >= spacing
+
+    def _evict(self, files: int, at: float) -> list[Slot[T]]:
+        """Free that many files, or none. The youngest slow probes go, because the oldest are about to have a result."""
+        evicted = []
+        for slot in reversed(self._slots):
+            if at - slot.since >= SLOW_SECONDS:
+                evicted.append(slot)
+                if (files := files - slot.files) <= 0:
+                    for each in evicted:
+                        self.release(each, at)
+                    return evicted
+        return []
