@@ -40,6 +40,9 @@ from cfa.engine.counters.runner import CounterPipeline
 from cfa.engine.counters.source import CountersSource
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.faults import FaultReporter
+from cfa.engine.rebuild import StatisticsRebuilder
+from cfa.engine.retention import delete_expired_periodically
 from cfa.engine.standby import PairMember
 from cfa.engine.state.database import StateStore
 from cfa.engine.troubles import TroubleMonitor
@@ -47,6 +50,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed
 from cfa.incidents.actions import OperatorAction
+from cfa.incidents.notification import LOG
 from cfa.reports.weekly import WeeklyReports
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.data_folder import data_folder
@@ -81,14 +85,23 @@ def _collector_tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | N
     return client_tls(tls.ca_file, tls.certificate_file, tls.key_file) if is_needed else None
 
 
-def watch_troubles(config: CfaConfig, committer: Committer, stack: AsyncExitStack) -> dict[str, Work]:
-    """Return the background tasks that watch the disk, and announce the troubles of this process and the collectors."""
-    tls = _collector_tls(config, config.feed_urls)
-    collectors = [CollectorClient(url, config.collector_token_file, tls) for url in config.feed_urls]
-    for collector in collectors:
-        stack.push_async_callback(collector.close)
-    monitor = TroubleMonitor(TROUBLES, collectors, committer)
-    return {"disk": partial(watch_disk, config.data_dir, "alarm engine"), "troubles": monitor.run}
+def look_after_engine(
+    engine: Engine, store: StateStore, committer: Committer, stack: AsyncExitStack
+) -> dict[str, Work]:
+    """Return the background tasks that announce the troubles of fivenines itself, and rebuild lost statistics."""
+    config, faults = engine.config, FaultReporter(TROUBLES)
+    engine.evaluator.faults.handler = faults.record
+    urls = dict.fromkeys((*config.feed_urls, *config.ledger_urls))
+    tls = _collector_tls(config, urls)
+    clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in urls}
+    for client in clients.values():
+        stack.push_async_callback(client.close)
+    return {
+        "disk": partial(watch_disk, config.data_dir, "alarm engine"),
+        "faults": faults.run,
+        "troubles": TroubleMonitor(TROUBLES, list(clients.values()), committer).run,
+        "rebuild": StatisticsRebuilder(engine, store, [clients[url] for url in config.ledger_urls]).run,
+    }
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +114,7 @@ class Ports:
     evaluator_class: type[Evaluator] = Evaluator
     collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = open_feed
     destinations: Callable[[CfaConfig], Sequence[DestinationClient]] = build_destinations
-    troubles: Callable[[CfaConfig, Committer, AsyncExitStack], dict[str, Work]] = watch_troubles
+    troubles: Callable[[Engine, StateStore, Committer, AsyncExitStack], dict[str, Work]] = look_after_engine
     call_hook: CallHook = hooks.call
     clock: Callable[[], float] = time.time
     monotonic: Callable[[], float] = time.monotonic
@@ -174,7 +187,7 @@ async def build(
         )
         engine.on_notifications(outbox.wake)
         monitor = DeliveryMonitor(config, store, outbox, clock=ports.clock)
-        heartbeat = _build_heartbeat(config, engine)
+        heartbeat = _build_heartbeat(config, engine, lambda: store.is_in_memory and outbox.names == (LOG,))
         internal_committer = Committer(store, internal_plan(routes, config.region), outbox.wake)
         drills = FireDrillRunner(config.fire_drill, config.region, store, internal_committer, clock=ports.clock)
         metrics = CfaMetrics(engine, outbox)
@@ -195,7 +208,8 @@ async def build(
             _wire_pair(pair, engine, app, registry)
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run, "mitigator": mitigator.run}
         jobs |= {"tickets": partial(background.report_failures, internal_committer), "fire-drills": drills.run}
-        jobs |= ports.troubles(config, internal_committer, stack)
+        jobs |= ports.troubles(engine, store, internal_committer, stack)
+        jobs["retention"] = partial(delete_expired_periodically, store, ports.clock)
         jobs["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
         jobs |= await _wire_counters(config, store, stack, engine, (app.router, registry, outbox.wake))
         if heartbeat is not None:
@@ -233,10 +247,11 @@ async def _wire_counters(
     return {"tables": pipeline.run_from_checkpoint}
 
 
-def _build_heartbeat(config: CfaConfig, engine: Engine) -> HeartbeatSender | None:
+def _build_heartbeat(config: CfaConfig, engine: Engine, is_mute: Callable[[], bool]) -> HeartbeatSender | None:
+    """Build the heartbeat, which promises that an outage would be noticed and that its page could go somewhere."""
     if config.heartbeat is None:
         return None
-    return HeartbeatSender(config.heartbeat, lambda: engine.is_receiving, {"region": config.region})
+    return HeartbeatSender(config.heartbeat, lambda: engine.is_evaluating and not is_mute(), {"region": config.region})
 
 
 def _wire_pair(pair: PairMember, engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:

@@ -1,6 +1,7 @@
 """Write incident events to the database in one transaction with their notifications and related state (shell).
 
-This is the only place where incidents are committed. The transaction is retried while the disk is full.
+This is the only place where incidents are committed. The store works from memory while its disk fails; if a
+transaction fails nonetheless, it is retried.
 
 Three sources produce incidents: the main evaluation loop, the pipeline for per-table counters, and the engine's
 self-monitoring. Each has its own :class:`Committer` and plans its notifications independently. Replaying one source
@@ -83,9 +84,10 @@ class Committer:
                 new = await self._store.run(work)
                 self.error = None
                 break
-            except sqlite3.OperationalError as error:  # a full disk: keep the commit and retry until it fits
+            except sqlite3.OperationalError as error:
+                if self.error is None:
+                    logger.exception("cannot commit")
                 self.error = f"the alarm engine cannot save, and pages nobody until it can: {error}"
-                logger.error(self.error)  # noqa: TRY400 -- the reason is enough, once a second
                 await asyncio.sleep(RETRY_SECONDS)
         if new:
             self.wake()

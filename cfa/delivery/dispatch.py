@@ -18,12 +18,13 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import destinations_by_name
 from cfa.delivery.commit import Committer, internal_plan
 from cfa.delivery.outbox import Outbox
+from cfa.delivery.planning import MAX_BACKOFF_SECONDS
 from cfa.delivery.routes import Routes, escalation_notifications, fallback_notifications
 from cfa.delivery.time_to_page import summary
 from cfa.detectors.rules.failing_destinations import broken_destinations, evaluate, resolved_by_hand
 from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.notification import ABANDON_AFTER_SECONDS, DeliveryBacklog
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, LOG, DeliveryBacklog
 
 logger = logging.getLogger("cfa.delivery.dispatch")
 
@@ -52,7 +53,7 @@ class DeliveryMonitor:
         self._store = store
         self._outbox = outbox
         self._clock = clock
-        self._time_to_page_at = float("-inf")
+        self._time_to_page_at = self._disk_failed_at = float("-inf")
         self._time_to_page: dict[str, Any] = summary(())
         self.added = Counter(dict.fromkeys(("fallback", "escalation", "follow", "pager_path"), 0))
         """The number of notifications added, by origin.
@@ -98,6 +99,9 @@ class DeliveryMonitor:
         store = self._store
         failing = await store.run(store.failing_destinations)
         unhealthy = broken_destinations(failing, self._configured, now)
+        self._disk_failed_at = now if store.is_in_memory else self._disk_failed_at
+        if now - self._disk_failed_at < 2 * MAX_BACKOFF_SECONDS:  # the incident about the disk covers the log
+            unhealthy.pop(LOG, None)
         look_back = now - RESOLVED_SECONDS if unhealthy else None
         self.added["pager_path"] += await self._committer.decide(
             partial(self._evaluate_destinations, unhealthy, now), since=look_back

@@ -205,7 +205,7 @@ class _DestinationWorker:
     async def _mark(self, mark: Callable[[], T]) -> T:
         """Run the database update ``mark``, retrying until it is written.
 
-        Otherwise a full disk would leave a delivered notification marked as pending, and it would be sent again.
+        Otherwise a failure would leave a delivered notification marked as pending, and it would be sent again.
         """
         while True:
             try:
@@ -235,7 +235,8 @@ class _DestinationWorker:
             if failure.permanent:
                 self._outbox.permanently_rejected.add(pending.number)
             self._count("abandoned" if abandoned else "failed")
-            log = logger.error if abandoned else logger.warning
+            is_routine = (pending.attempts + 1).bit_count() > 1  # log the attempts 1, 2, 4, 8, ...
+            log = logger.error if abandoned else logger.debug if is_routine else logger.warning
             log(
                 "%s to %s failed (attempt %d): %s",
                 pending.notification.key,

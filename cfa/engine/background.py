@@ -1,7 +1,7 @@
 """Supervise the alarm engine's background tasks: log, count and ticket each failure, then restart the task (shell).
 
-An exception in, say, the delivery monitor must not stop evaluation. The evaluation loop is not a background task: if it
-raises, the process exits and restarts from its newest snapshot.
+An exception in, say, the delivery monitor must not stop evaluation. The evaluation loop is not a background task: it
+survives its detectors' exceptions (:mod:`cfa.engine.faults`), and any other ends the process.
 """
 
 import asyncio

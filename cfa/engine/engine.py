@@ -2,7 +2,7 @@
 
 The feed is the collector's ordered stream of results, and the cursor is the engine's position in it. One loop reads,
 evaluates and commits in order, so a snapshot of the evaluator always matches its cursor. The loop never waits for a
-notification to be delivered.
+notification to be delivered. Entries that cause no event are committed only with the next snapshot.
 
 After kill -9 the engine restores the newest snapshot and reads the feed again from that cursor. The evaluator is
 deterministic, so it produces the same notifications under the same ids, and the database ignores the duplicates.
@@ -31,6 +31,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue, ActionResult
 from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, close_orphans, responding_cells
+from cfa.engine.snapshot_schedule import SnapshotSchedule
 from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
@@ -43,8 +44,11 @@ from cfa.incidents.actions import (
     validate_incident_action,
 )
 from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.notification import Notification
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.series import FeedEntry
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("cfa.engine")
 
@@ -52,10 +56,9 @@ BATCH_ENTRIES = 500
 WAIT_SECONDS = 10.0
 TICK_SECONDS = 1.0
 SNAPSHOT_SECONDS = 5.0
-SNAPSHOT_TIME_FRACTION = 0.02
-"""Maximum fraction of time spent on snapshots: large ones are taken less often."""
-SNAPSHOT_BYTES_PER_SECOND = 100_000
-"""Maximum rate at which snapshots are written to the disk."""
+"""The least time between two scheduled snapshots."""
+FIRST_READ_SECONDS = 30.0
+"""After a start, the clock waits this long for the feed, which may hold minutes of entries that the snapshot lacks."""
 MAX_BACKOFF_SECONDS = 5.0
 YIELD_SECONDS = 0.02
 """Time spent evaluating entries before yielding to the API and the deliveries."""
@@ -104,11 +107,17 @@ class Engine:
         self._planner = planner
         self._clock = clock
         self._monotonic = monotonic
-        self._committer = Committer(store, planner.plan, clock=clock)
+        self._committer = Committer(store, self._plan, clock=clock)
         self._received_at = 0.0
         self._clock_anchor = (clock(), monotonic())
-        self._saved_at = monotonic()
-        self._save_period = SNAPSHOT_SECONDS
+        self._started_at = monotonic()
+        self._snapshots = SnapshotSchedule(SNAPSHOT_SECONDS, monotonic())
+        self._repairs = 0
+        self._has_step_failed = False
+        self.missed_entries = asyncio.Event()
+        """Set when entries have left the feed unread, so that the statistics lack their results."""
+        if self._merged_feed is not None:
+            self._merged_feed.on_missed_entries = self.missed_entries.set
         self._orphans_closed = False
         self._committed_cursor = 0
         """The cursor that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
@@ -126,7 +135,8 @@ class Engine:
         **clocks: Callable[[], float],
     ) -> Self:
         """Restore the engine from its newest readable snapshot, or create a new one if there is none."""
-        for snapshot in await store.run(store.snapshots):
+        snapshots = await store.run(store.snapshots)
+        for snapshot in snapshots:
             try:
                 evaluator = factory.restore(config, snapshot.judgement)
                 planner = Planner.restore(routes, config.region, snapshot.notifications, config.inventory)
@@ -143,6 +153,10 @@ class Engine:
             engine._clock_anchor = (max(engine._clock_anchor[0], snapshot.received_at), engine._clock_anchor[1])
             break
         else:
+            if snapshots:
+                TROUBLES.report(
+                    TroubleKind.STATE_LOST, "alarm engine", "no snapshot is readable; open incidents begin again"
+                )
             engine = cls(
                 config, store, feed, factory(config), Planner(routes, config.region, config.inventory), **clocks
             )
@@ -169,8 +183,14 @@ class Engine:
             await self.on_action()
         return result
 
+    async def wait_for_snapshot(self) -> None:
+        """Return once a change to the evaluator that no replay would repeat is in a stored snapshot."""
+        self._snapshots.has_changes = True
+        while self._snapshots.has_changes or self._uncommitted:
+            await asyncio.sleep(TICK_SECONDS / 3)
+
     def can_save(self) -> bool:
-        """Return False while commits fail, for example on a full disk. Nobody can be paged in that state."""
+        """Return False while commits fail even in memory. Nobody can be paged in that state."""
         return self._committer.error is None
 
     @property
@@ -197,6 +217,11 @@ class Engine:
         if not self.config.inventory.expects_results:
             return self.pings.is_listening
         return self.last_entry_at is not None and self._monotonic() - self.last_entry_at <= RECEIVING_SECONDS
+
+    @property
+    def is_evaluating(self) -> bool:
+        """True if entries arrive, and the latest did not fail as a whole."""
+        return self.is_receiving and not self._has_step_failed
 
     async def run(self) -> None:
         """Run until cancelled, and save a final snapshot on exit."""
@@ -246,6 +271,8 @@ class Engine:
         if self._actions.queued.is_set():
             await self._apply_queued_actions()
         await self._step_jobs()
+        if self._repairs < self._store.repairs:
+            await self._restore_lost_rows()
         return reading is not None and reading.done()
 
     async def _back_off(self, seconds: float) -> None:
@@ -287,6 +314,7 @@ class Engine:
             stored
         ):  # the counter pipeline reads actions on its incidents from the journal
             events = [apply_to_stored_incident(stored, recorded)]
+        self._snapshots.has_changes = True
         await self._save(events, snapshot=self._snapshot_due())
         self._uncommitted = False
         return recorded
@@ -327,8 +355,11 @@ class Engine:
 
     async def _tick(self) -> None:
         """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
+        is_starting = self.last_entry_at is None and self._monotonic() - self._started_at < FIRST_READ_SECONDS
+        if is_starting and self.cursor:
+            return
         self._uncommitted = True
-        events = self.evaluator.tick(self.now())
+        events = self.evaluator.faults.run("timers", self.evaluator.tick, self.now())
         if events or self._snapshot_due():
             await self._save(events, snapshot=True)
         self._uncommitted = False
@@ -337,7 +368,9 @@ class Engine:
         if entries:
             self._uncommitted = True
             events = await self._step_all(entries)
-            await self._save(events, snapshot=self._snapshot_due())
+            self._snapshots.has_changes |= bool(events)
+            if (is_due := self._snapshot_due()) or events:
+                await self._save(events, snapshot=is_due)
             self._uncommitted = False
         if entries and self.cursor >= self._committed_cursor:
             await self._close_orphans()
@@ -348,13 +381,21 @@ class Engine:
         for entry in entries:
             before = self._monotonic()
             events += self._actions.replay(entry.cursor)
-            events += self.evaluator.step(entry)
+            events += self._step(entry)
             self.step_seconds += self._monotonic() - before
             self._record_entry(entry)
             if self._monotonic() - yielded_at > YIELD_SECONDS:
                 await asyncio.sleep(0)
                 yielded_at = self._monotonic()
         return events + self._actions.replay(self.cursor + 1)  # no further entry may come
+
+    def _step(self, entry: FeedEntry) -> list[IncidentEvent]:
+        try:
+            events, self._has_step_failed = self.evaluator.step(entry), False
+        except Exception as error:  # noqa: BLE001 -- a restart would only replay the same entry
+            events, self._has_step_failed = [], True
+            self.evaluator.faults.handle("all services", error)
+        return events
 
     def _record_entry(self, entry: FeedEntry) -> None:
         self.cursor = entry.cursor
@@ -367,11 +408,14 @@ class Engine:
         self.responding_cells |= responding_cells(entry, self.config.seldom_asked_seconds)
 
     def _snapshot_due(self) -> bool:
-        return self._monotonic() - self._saved_at >= self._save_period
+        return self._snapshots.is_due(self._monotonic(), self.step_seconds)
 
     async def _save(self, events: list[IncidentEvent], *, snapshot: bool) -> None:
         """Commit the events together with the feed position that they belong to."""
         await self._committer.commit(events, partial(self._build_commit, snapshot))
+
+    def _plan(self, event: IncidentEvent) -> list[Notification]:
+        return self.evaluator.faults.run(f"incident {event.incident.id}", self._planner.plan, event)
 
     def _build_commit(self, snapshot: bool) -> Commit:
         forget_after, runs = self._merged_feed.drain_journal() if self._merged_feed else (None, ())
@@ -384,22 +428,26 @@ class Engine:
             actions=self._actions.pop_uncommitted(),
         )
 
-    def _take_snapshot(self) -> Snapshot:
-        began = self._monotonic()
-        snapshot = Snapshot(
-            cursor=self.cursor,
-            received_at=self._received_at,
-            judgement=self.evaluator.snapshot(),
-            notifications=self._planner.snapshot(),
-            answered=msgspec.json.encode(sorted(self.responding_cells)),
-        )
-        self._saved_at = self._monotonic()
-        self._save_period = max(
-            SNAPSHOT_SECONDS,
-            (self._saved_at - began) / SNAPSHOT_TIME_FRACTION,
-            len(snapshot.judgement) / SNAPSHOT_BYTES_PER_SECOND,
-        )
+    def _take_snapshot(self) -> Snapshot | None:
+        began, snapshot = self._monotonic(), None
+        try:
+            cells = msgspec.json.encode(sorted(self.responding_cells))
+            snapshot = Snapshot(
+                self.cursor, self._received_at, self.evaluator.snapshot(), self._planner.snapshot(), cells
+            )
+        except Exception as error:  # noqa: BLE001 -- the events must be committed all the same
+            self.evaluator.faults.handle("snapshots", error)
+        size = len(snapshot.judgement) if snapshot else 0
+        self._snapshots.record(began=began, ended=self._monotonic(), size_bytes=size, work_seconds=self.step_seconds)
         return snapshot
+
+    async def _restore_lost_rows(self) -> None:
+        """After the database was repaired, store again what the evaluator knows."""
+        self._repairs = self._store.repairs
+        incidents = tuple((incident.opened_at, incident) for incident in self.evaluator.incidents())
+        jobs = {name: job.state for name, job in self.evaluator.jobs.jobs.items()}
+        await self._store.run(self._store.apply, Commit(incidents=incidents, jobs=jobs), self._clock())
+        await self._save([], snapshot=True)
 
     async def _close_orphans(self) -> None:
         """Close and notify stored open incidents that the evaluator does not know because its snapshots were lost."""
@@ -426,6 +474,9 @@ class Engine:
         elif self.cursor:
             self.feed_gaps += 1
             logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
+        if oldest - 1 > self.cursor:
+            await self._store.run(self._store.set_missed_entries, has_missed=True)
+            self.missed_entries.set()
         self.cursor = oldest - 1
 
     def _mark_feed_unavailable(self, error: FeedUnavailable, failures: int) -> None:

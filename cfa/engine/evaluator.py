@@ -17,7 +17,7 @@ pages nobody twice.
 from collections.abc import Iterable
 from dataclasses import asdict, replace
 from math import ceil
-from typing import Self
+from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -34,6 +34,8 @@ from cfa.config.policy import (
 from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
+from cfa.detectors.rules.archive import StalledArchiveDetector
+from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.scan import Explanation, ScopeScan
 from cfa.detectors.store.server_view import REMEMBERED_SECONDS
@@ -61,37 +63,41 @@ class Evaluator(EvaluatorState):
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
         """Ingest one feed entry and return the resulting incident events, in order."""
         self._advance_clock(entry.received_at)
-        self.statistics.advance(self.at)
-        self.servers.prune(self.at)
-        early_events = [
-            *self._detect_missing_canaries(self.at),
-            *(event for detector in self.counter_detectors for event in detector.evaluate(self.at)),
-        ]
+        run, is_canary = self.faults.run, entry.vantage is Vantage.CANARY
+        run("statistics", self.statistics.advance, self.at)
+        run("servers", self.servers.prune, self.at)
+        events = run("canaries", self._detect_missing_canaries, self.at)
+        for detector in self.counter_detectors:
+            events += run("counters", detector.evaluate, self.at)
+        self._ingest(entry)
+        events += run("canaries", self._detect_missing_canaries, self.at)
+        events += run("canaries", self._update_blindness, self.at)
+        events += run("tables", self._evaluate)
+        events += run("checks", self._evaluate_checks, entry)
+        events += run("locations", self.fleet.step, entry, self.feed_at) if is_canary else ()
+        for rule in self.detectors:
+            events += run(rule.key, self._run_simple_detector, rule)
+        return self._triage([*events, *run("removed services", self._resolve_removed)], self.at)
+
+    def _ingest(self, entry: FeedEntry) -> None:
+        """Pass an entry to the statistics and the detectors. The entry itself may make its host untrusted."""
+        run = self.faults.run
         if entry.host not in self.observers.untrusted:
             for detector in self.counter_detectors:
-                detector.ingest(entry)
+                run("counters", detector.ingest, entry)
         if entry.vantage is Vantage.CANARY:
-            self._ingest_canary_entry(entry)
-            self.refused_canaries.ingest(entry)
-            self.expiring_certificates.ingest(entry)
+            run("statistics", self._ingest_canary_entry, entry)
+            run(self.refused_canaries.key, self.refused_canaries.ingest, entry)
+            run(self.expiring_certificates.key, self.expiring_certificates.ingest, entry)
             if entry.host not in self.observers.untrusted:
-                self.stale_replicas.ingest(entry)
+                run(self.stale_replicas.key, self.stale_replicas.ingest, entry)
         elif entry.vantage is Vantage.SERVER:
-            self.servers.ingest(entry)
-            self.request_outcomes.ingest(entry)
-            self.stalled_archive.ingest(entry)
+            run("servers", self.servers.ingest, entry)
+            run("servers", self.request_outcomes.ingest, entry)
+            run(self.stalled_archive.key, self.stalled_archive.ingest, entry)
         if entry.host not in self.observers.untrusted:
-            self.statistics.exclude(entry.excluded)
-            self.versions.ingest(entry, self.at)
-        events = [
-            *self._detect_missing_canaries(self.at),
-            *self._update_blindness(self.at),
-            *self._evaluate(),
-            *self._evaluate_checks(entry),
-            *(self.fleet.step(entry, self.feed_at) if entry.vantage is Vantage.CANARY else ()),
-            *self._run_simple_detectors(),
-        ]
-        return self._triage([*early_events, *events, *self._resolve_removed()], self.at)
+            run("statistics", self.statistics.exclude, entry.excluded)
+            run("versions", self.versions.ingest, entry, self.at)
 
     def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
         """Apply mutes to the detectors' events, and add reminders and the pages that a mute has held back."""
@@ -151,8 +157,9 @@ class Evaluator(EvaluatorState):
 
     def step_jobs(self, pings: Iterable[tuple[str, Ping]], at: float) -> list[IncidentEvent]:
         """Apply the pings of jobs, each with its service, and check their deadlines. No replay repeats this."""
-        events = [event for service, ping in pings for event in self.jobs.receive(service, ping, at)]
-        events += self.jobs.evaluate(at)
+        run = self.faults.run
+        events = [e for service, ping in pings for e in run(f"job {service}", self.jobs.receive, service, ping, at)]
+        events += run("jobs", self.jobs.evaluate, at)
         if not self.config.inventory.expects_results:
             events += self._forget_canaries(at)
         return [self.triage.process_event(event) for event in events]
@@ -409,13 +416,12 @@ class Evaluator(EvaluatorState):
         is_trusted_canary = entry.vantage is Vantage.CANARY and entry.host not in self.observers.untrusted
         return self.checks.step(entry, self.feed_at) if is_trusted_canary else []
 
-    def _run_simple_detectors(self) -> list[IncidentEvent]:
-        """Evaluate the simple detectors (archive, refused canaries, certificates, replicas) and return their events."""
-        events: list[IncidentEvent] = []
-        for detector in self.detectors:
-            detection = detector.evaluate(self.at, self.rule_incidents.open.get(detector.key))
-            events += self.rule_incidents.record(detection) if detection else []
-        return events
+    def _run_simple_detector(
+        self, detector: StalledArchiveDetector | EndpointTicketDetector[Any]
+    ) -> list[IncidentEvent]:
+        """Evaluate a simple detector (archive, refused canaries, certificates, replicas) and return its events."""
+        detection = detector.evaluate(self.at, self.rule_incidents.open.get(detector.key))
+        return self.rule_incidents.record(detection) if detection else []
 
     def _explain(self, context: EvaluationContext) -> tuple[ScopeScan | None, tuple[Explanation, ...]]:
         """Run the scan, and return it with the scopes that it chose as explanations of the failures."""

@@ -19,6 +19,7 @@ from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
+from cfa.detectors.faults import FaultBarrier
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.rules.archive import StalledArchiveDetector
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
@@ -82,6 +83,7 @@ class EvaluatorState:
         counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._widen_scope, self._causes, self._is_failing, config.inventory)
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
+        self.faults = self.checks.faults = FaultBarrier()
         self.fleet = FleetDetector(config, self._paged_zones)
         routes = Routes.from_config(config.destinations, config.routes)
         self.jobs = JobDetector(config.inventory, self.triage, lambda page: routes.destinations_for(page, "page"))

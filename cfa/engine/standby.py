@@ -35,8 +35,10 @@ from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.ping import PING_PATH
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("cfa.pair.side")
 
@@ -71,6 +73,7 @@ class PairMember(Collector):
         """Health check of the active engine. While it fails, the lease is not renewed, so the peer takes over."""
         self._background = BackgroundTasks()
         self._is_leader = False
+        self._name_problem: str | None = None
         self.takeovers = 0
 
     @property
@@ -125,7 +128,15 @@ class PairMember(Collector):
                 await heartbeat.close()
             self._follower = None
 
+    def _note_namesake(self, *, is_taken: bool) -> None:
+        self._name_problem = f"the other alarm engine is also named {self._pair.name}" if is_taken else None
+        if self._name_problem:
+            TROUBLES.report(TroubleKind.ENGINE_NAME_TAKEN, "alarm engine", self._name_problem)
+        else:
+            TROUBLES.clear(TroubleKind.ENGINE_NAME_TAKEN, "alarm engine")
+
     async def _may_lead(self, follower: Follower) -> bool:
+        self._note_namesake(is_taken=self._lease.is_name_taken)
         return follower.ready_to_lead(TAKEOVER_WAIT_LEASES * self._pair.lease_seconds) and await self._lease.acquire()
 
     async def _lead(self, work: Callable[["PairMember"], Coroutine[Any, Any, None]]) -> None:
@@ -163,6 +174,8 @@ class PairMember(Collector):
             after, wait = int(request.query["after"]), float(request.query.get("wait", "0"))
         except (KeyError, ValueError):
             return web.json_response({"error": "after is the number of a change, wait a number of seconds"}, status=400)
+        if self.active and "name" in request.query:
+            self._note_namesake(is_taken=request.query["name"] == self._pair.name)
         deadline = asyncio.get_running_loop().time() + min(max(0.0, wait), MAX_WAIT_SECONDS)
         while True:
             writes = self._store.write_count()
@@ -183,7 +196,7 @@ class PairMember(Collector):
             "takeovers": self.takeovers,
             "holder": self._pair.name if self.active else self._lease.other_holder,
             "lag_seconds": self.lag_seconds,
-            "problem": None if self._follower is None else self._follower.problem,
+            "problem": self._name_problem or (None if self._follower is None else self._follower.problem),
         }
 
     def collect(self) -> Iterator[Metric]:

@@ -94,7 +94,7 @@ class Follower:
 
     async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
         url = f"{self._pair.peer.rstrip('/')}/v1/changes"
-        query = {"after": str(after), "wait": f"{wait:g}"}
+        query = {"after": str(after), "wait": f"{wait:g}", "name": self._pair.name}
         timeout = aiohttp.ClientTimeout(total=wait + 5.0, connect=1.0)
         headers = bearer_header(self._pair.token_file)
         async with self._session.get(

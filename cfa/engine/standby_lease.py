@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import hmac
 import logging
+import secrets
 import ssl
 import time
 from collections.abc import Callable, Sequence
@@ -23,6 +24,8 @@ from fivenines_core.io.secret_file import read_token
 
 logger = logging.getLogger("cfa.pair.lease")
 
+RUN_MARK = " run "
+MAX_NAME_CHARS = 100
 MARGIN = 0.9
 """Fraction of the lease period that is relied on, because the collector's clock may run slightly faster."""
 
@@ -50,7 +53,10 @@ class Lease:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._urls = sorted(urls)
-        self._name, self._holder, self._seconds = name, holder, seconds
+        self._name, self._seconds, self._engine_name = name, seconds, holder[:MAX_NAME_CHARS]
+        self._holder = f"{self._engine_name}{RUN_MARK}{secrets.token_hex(6)}"
+        """Unique to this run, because two engines may have been given the same name."""
+        self._namesake_since: float | None = None
         self._token_file, self._pair_token_file = token_file, pair_token_file
         self._monotonic = monotonic
         self._until = float("-inf")
@@ -63,6 +69,11 @@ class Lease:
     def pause_seconds(self) -> float:
         """The interval between attempts to acquire or renew the lease."""
         return self._seconds / 5
+
+    @property
+    def is_name_taken(self) -> bool:
+        """True if this engine's name has held the lease elsewhere for longer than an earlier run of its own could."""
+        return self._namesake_since is not None and self._monotonic() - self._namesake_since > 1.5 * self._seconds
 
     def remaining(self) -> float:
         """Return the seconds for which the lease is still held, or 0 if it is not held."""
@@ -80,14 +91,16 @@ class Lease:
             if grant is None:
                 continue
             if not grant.granted:
-                self.other_holder = grant.holder
+                self.other_holder = grant.holder.rsplit(RUN_MARK, 1)[0]
+                is_namesake = self.other_holder == self._engine_name
+                self._namesake_since = (self._namesake_since or began) if is_namesake else None
                 await self.release()
                 return False
             granted.append(grant)
         if granted:
             self.epoch = max(grant.epoch for grant in granted)
             self._until = began + MARGIN * self._seconds
-            self.other_holder = ""
+            self.other_holder, self._namesake_since = "", None
         return bool(granted)
 
     async def release(self) -> None:

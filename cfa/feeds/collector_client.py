@@ -13,7 +13,7 @@ import msgspec
 
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.secret_file import read_token
-from fivenines_core.wire.codec import UnobservedRow, WireError, decode_feed
+from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble
@@ -62,6 +62,13 @@ class CollectorClient:
         """Fetch the sums of the ledger intervals that begin in ``[start, end)``; raise :class:`FeedUnavailable`."""
         query = {"kind": kind, "start": f"{start:.0f}", "end": f"{end:.0f}"}
         return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
+
+    async def canary_intervals(self, start: float, end: float) -> list[IntervalRow]:
+        """Fetch the canaries' counts of each series and interval; raise :class:`FeedUnavailable`."""
+        query = {"start": f"{start:.0f}", "end": f"{end:.0f}", "vantage": "canary"}
+        return await self.fetch(
+            "/v1/intervals", query, LEDGER_TIMEOUT_SECONDS, msgspec.json.Decoder(list[IntervalRow]).decode
+        )
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """Fetch the probes that were skipped or gave no usable result; raise :class:`FeedUnavailable`."""

@@ -42,6 +42,7 @@ class MergedFeed:
         self._feed_changed = asyncio.Event()
         self._buffer_drained = asyncio.Event()
         self._last_error = ""
+        self.on_missed_entries: Callable[[], None] = lambda: None
         self._clock = clock
         self._states = {name: FeedState(name, ok=False, since=None, error="not asked yet") for name in feeds}
 
@@ -109,6 +110,8 @@ class MergedFeed:
                 entries = await feed.read(self._merger.read_cursor(name), limit=READ_ENTRIES, wait_seconds=POLL_SECONDS)
             except FeedGap as gap:
                 logger.warning("%s goes on at entry %d, not after %d", name, gap.oldest, self._merger.read_cursor(name))
+                if gap.oldest > self._merger.read_cursor(name):
+                    self.on_missed_entries()
                 self._merger.skip_to(name, gap.oldest)
                 await asyncio.sleep(0.1)
             except FeedUnavailable as error:

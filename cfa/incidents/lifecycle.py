@@ -35,6 +35,7 @@ from cfa.incidents.incident import (
     Side,
     TimelineEntry,
 )
+from cfa.incidents.timeline import with_entry
 
 
 class AlarmState(StrEnum):
@@ -216,7 +217,7 @@ def append_event(
         changes = {"state": "closed", "closed_at": at, "closed_reason": reason}
     elif event == "acknowledged":
         changes = {"acknowledged_at": at, "acknowledged_by": by}
-    changed = replace(incident, timeline=(*incident.timeline, entry), **changes)
+    changed = replace(incident, timeline=tuple(with_entry(incident.timeline, entry)), **changes)
     return IncidentEvent(incident=changed, event=event, at=at, reason=reason, notify=notify)
 
 

@@ -27,6 +27,7 @@ from cfa.incidents.incident import (
 )
 from cfa.incidents.notification import REMINDER
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
+from cfa.incidents.timeline import with_entry
 from fivenines_core.model.inventory import Inventory
 
 ScopeExpander = Callable[[Mapping[str, str]], Mapping[str, str]]
@@ -96,7 +97,8 @@ class TriagedIncident:
     ) -> None:
         """Add a timeline entry."""
         severity = self.incident.severity
-        self.entries.append(TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=note))
+        entry = TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=note)
+        self.entries = with_entry(self.entries, entry)
 
 
 class Triage:

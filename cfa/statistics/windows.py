@@ -162,6 +162,20 @@ class RollingWindows:
                 if now - bucket < WINDOWS[w][1] // resolution.seconds:
                     self.sums[w, scopes] += counts
 
+    def holds(self, ring: int, bucket: int) -> bool:
+        """Return whether a ring reaches back to a bucket."""
+        now = self._current_buckets[ring]
+        return now is not None and 0 <= now - bucket < RESOLUTIONS[ring].slots
+
+    def overwrite(self, ring: int, bucket: int, counts: Counts) -> None:
+        """Set a bucket that the ring :meth:`holds` to ``counts[node, side, kind]``, for the scopes that have any."""
+        nodes, resolution = np.flatnonzero(counts.any(axis=(1, 2))), RESOLUTIONS[ring]
+        held = self._bucket_to_change(ring, bucket)
+        for w in resolution.windows:
+            if (self._current_buckets[ring] or 0) - bucket < WINDOWS[w][1] // resolution.seconds:
+                self.sums[w, nodes] += counts[nodes] - held[nodes]
+        held[nodes] = counts[nodes]
+
     def exclude(self, start: int, counts: Counts) -> None:
         """Reclassify good and bad ``counts`` as excluded, in the five-minute interval that begins at ``start``.
 

@@ -14,6 +14,8 @@ from fivenines_core.model.plain_text import one_line
 
 logger = logging.getLogger("cfa.pages")
 
+MAX_BYTES = 5_000_000
+"""A larger file is renamed to ``pages.log.1``, which replaces the one before."""
 TAIL_BYTES = 256 * 1024
 """Size of the file's tail that is searched for an earlier copy of a notification."""
 
@@ -67,10 +69,19 @@ def _stamp(notification: Notification) -> str:
 
 def _append_once(path: Path, stamp: str, text: str) -> bool:
     path.parent.mkdir(parents=True, exist_ok=True)
-    with path.open("a+b") as file:
+    with path.open("a+b", buffering=0) as file:
         end = file.seek(0, 2)
         file.seek(max(0, end - TAIL_BYTES))
         if f"{stamp}\n".encode() in file.read():
             return False
-        file.write((text + "\n\n").encode())
+        if end >= MAX_BYTES:
+            path.replace(f"{path}.1")
+            return _append_once(path, stamp, text)
+        data = (text + "\n\n").encode()
+        try:
+            while data:
+                data = data[file.write(data) :]
+        except OSError:
+            file.truncate(end)  # half a page would pass for a whole one at the next attempt
+            raise
     return True

@@ -13,6 +13,7 @@ from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
+from cfa.detectors.faults import FaultBarrier
 from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
@@ -61,6 +62,7 @@ class CheckDetector:
             triage,
             IncidentWriter(config.region, config.inventory, self._objective, self._still_healthy),
         )
+        self.faults = FaultBarrier()
         self.journey_runs = JourneyRuns(owners)
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
@@ -90,7 +92,10 @@ class CheckDetector:
         for reading in sorted(readings, key=lambda reading: reading.at) if has_failures else readings:
             if (subject := subject_of(reading.series)) and not self._placement.excludes(subject.check, entry.zone):
                 monitor = self.monitor(subject.service)
-                self._ingest(monitor, subject, reading, entry.host, at)
+                try:
+                    self._ingest(monitor, subject, reading, entry.host, at)
+                except Exception as error:  # noqa: BLE001 -- the barrier reports it
+                    self.faults.handle(f"service {subject.service}", error)
                 has_news = has_news or monitor.has_fired or bool(monitor.ended)
         if at - self._pruned_at >= PRUNE_SECONDS:
             self._prune(at)
@@ -98,8 +103,8 @@ class CheckDetector:
         is_due = at - self._evaluated_at >= min(MAX_EVALUATION_SECONDS, SECONDS_PER_MONITOR * len(self._active))
         if is_due:
             self._evaluated_at = at
-            for monitor in self._active.values():
-                monitor.evaluate(at)
+            for name, monitor in self._active.items():
+                self.faults.run(f"service {name}", monitor.evaluate, at)
         return self._group(at) if self._active and (is_due or has_news) else []
 
     def _ingest(self, monitor: ServiceMonitor, subject: Subject, reading: Reading, host: str, at: float) -> None:

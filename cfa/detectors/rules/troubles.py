@@ -23,7 +23,7 @@ RECOVERY_SECONDS = 30.0
 """A trouble must be over for this long, so that a disk at its limit gives one incident."""
 EVENT_SECONDS = 86_400.0
 """The ticket about an event stays open for this long."""
-UNREPORTED_SECONDS = 600.0
+UNREPORTED_SECONDS = 900.0
 UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
 """After a restart, an incident waits this long for its components to report. A backup may be due only weekly."""
 

@@ -5,7 +5,8 @@ the notifications to send.
 
 All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
 kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
-cursor. A job's ping cannot be read again, so its transaction is synced to the disk.
+cursor. A job's ping cannot be read again, so its transaction is synced to the disk. While the file is
+full or damaged, :mod:`cfa.engine.state.file` stands in for it.
 """
 
 import asyncio
@@ -14,6 +15,7 @@ import zlib
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import ParamSpec, Self, TypeVar
 
@@ -23,12 +25,14 @@ from cfa.detectors.counters.inputs import TableInputs
 from cfa.detectors.rules.job_state import JobState
 from cfa.engine.state.action_rows import SCHEMA as _ACTIONS
 from cfa.engine.state.action_rows import ActionRows
+from cfa.engine.state.file import StateFile
 from cfa.engine.state.fire_drill_rows import FireDrillRows
 from cfa.engine.state.job_rows import SCHEMA as _JOBS
 from cfa.engine.state.job_rows import JobRows
 from cfa.engine.state.outbox_rows import OutboxRows
 from cfa.engine.state.replica_rows import ReplicaRows
 from cfa.engine.state.report_rows import ReportRows
+from cfa.engine.state.salvage import UNREADABLE
 from cfa.engine.state.table_rows import SCHEMA as _TABLES
 from cfa.engine.state.table_rows import TableRows
 from cfa.feeds.merging import FeedRun
@@ -118,23 +122,42 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
     def __init__(self, path: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
-        self._db = sqlite3.connect(path, check_same_thread=False, isolation_level=None)
-        self._db.execute("PRAGMA journal_mode = WAL")
-        self._db.execute("PRAGMA synchronous = NORMAL")
-        self._db.executescript(_SCHEMA)
-        if "origin" not in {row[1] for row in self._db.execute("PRAGMA table_info(outbox)")}:
-            self._db.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-        self._db.executescript(_LATER_INDEXES)
-        self._db.executescript(_ACTIONS + _TABLES + _JOBS)
+        self._file = StateFile(path, _create_schema)
+        self._db = self._file.db
+
+    @property
+    def is_in_memory(self) -> bool:
+        """True while the file cannot be written, and a copy in memory stands in for it."""
+        return self._file.is_in_memory
+
+    @property
+    def repairs(self) -> int:
+        """The number of times that the database was damaged, and may have lost rows."""
+        return self._file.repairs
 
     async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run one of this store's methods on its thread."""
-        return await asyncio.get_running_loop().run_in_executor(self._thread, lambda: work(*args, **kwargs))
+        """Run one of this store's methods on its thread. If the file fails, it runs again on the copy in memory."""
+        return await asyncio.get_running_loop().run_in_executor(
+            self._thread, self._call, partial(work, *args, **kwargs)
+        )
+
+    def _call(self, work: Callable[[], T], retries: int = 2) -> T:
+        self._file.write_back()
+        self._db, repairs = self._file.db, self.repairs
+        try:
+            return work()
+        except UNREADABLE as error:
+            if not retries or not self._file.recover(error):
+                raise
+        self._db = self._file.db
+        if self.repairs > repairs:
+            self._resume_tracking()
+        return self._call(work, retries - 1)
 
     def close(self) -> None:
         """Wait for pending calls, then close the file."""
         self._thread.shutdown(wait=True)
-        self._db.close()
+        self._file.close()
 
     def __enter__(self) -> Self:
         return self
@@ -263,7 +286,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
         return None if row is None else msgspec.json.decode(row[0], type=Incident)
 
     def delete_expired(self, now: float) -> None:
-        """Delete the rows that are older than the retention period."""
+        """Delete the rows that are older than the retention period, and shrink the file."""
         cutoff = (now - RETENTION_SECONDS,)
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
@@ -272,6 +295,23 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
             self._delete_actions_before(*cutoff)
             self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
+        self._file.shrink()
+
+    def has_missed_entries(self) -> bool:
+        """Return whether the statistics still lack results that had left the feed before the engine read them."""
+        return self._db.execute("SELECT 1 FROM meta WHERE key = 'missed'").fetchone() is not None
+
+    def set_missed_entries(self, *, has_missed: bool) -> None:
+        """Record the value of :meth:`has_missed_entries`."""
+        add, remove = "INSERT OR IGNORE INTO meta VALUES ('missed', 1)", "DELETE FROM meta WHERE key = 'missed'"
+        self._db.execute(add if has_missed else remove)
+
+
+def _create_schema(database: sqlite3.Connection) -> None:
+    database.executescript(_SCHEMA)
+    if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
+        database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
+    database.executescript(_LATER_INDEXES + _ACTIONS + _TABLES + _JOBS)
 
 
 def _decompress(data: bytes) -> bytes:

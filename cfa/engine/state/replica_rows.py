@@ -54,6 +54,8 @@ class ReplicaRows:
 
     _db: sqlite3.Connection
     _keys: dict[str, str]
+    _epoch = 0
+    """The epoch in which this process last became the primary."""
 
     def track_changes(self) -> None:
         """Start recording changes. Existing rows count as changed."""
@@ -67,6 +69,12 @@ class ReplicaRows:
                 continue
             self._keys[name] = keys[0]
             self._track_table(name, keys[0])
+
+    def _resume_tracking(self) -> None:
+        """Track a repaired database under a new id, so that the standby makes a full copy."""
+        if hasattr(self, "_keys"):
+            self.track_changes()
+            self.become_primary(self._epoch)
 
     def _track_table(self, name: str, key: str) -> None:
         with self._db:
@@ -146,6 +154,7 @@ class ReplicaRows:
 
     def become_primary(self, epoch: int) -> None:
         """Mark this database as no longer a replica of another."""
+        self._epoch = epoch
         with self._db:
             self._write_local(source="", seq=0, epoch=epoch)
 

@@ -1,0 +1,45 @@
+"""Log the exceptions that evaluation has survived, and report them as one trouble while they recur (shell)."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+
+from fivenines_core.io.troubles import TroubleBoard
+from fivenines_core.wire.troubles import TroubleKind
+
+logger = logging.getLogger("cfa.engine")
+
+COMPONENT = "alarm engine"
+HEALTHY_AFTER_SECONDS = 600.0
+POLL_SECONDS = 10.0
+MAX_TRACEBACKS = 5
+
+
+class FaultReporter:
+    """The handler of a :class:`cfa.detectors.faults.FaultBarrier`."""
+
+    def __init__(self, board: TroubleBoard, monotonic: Callable[[], float] = time.monotonic) -> None:
+        self._board, self._monotonic = board, monotonic
+        self._failed_at = monotonic()
+        self._logged: set[str] = set()
+
+    def record(self, name: str, error: Exception) -> None:
+        """Report an exception in ``name``. Only the first few get a traceback."""
+        self._failed_at = self._monotonic()
+        if name not in self._logged and len(self._logged) < MAX_TRACEBACKS:
+            self._logged.add(name)
+            logger.error("evaluation failed for %s; the rest goes on", name, exc_info=error)
+        self._board.report(TroubleKind.EVALUATION_FAILED, COMPONENT, f"{name}: {type(error).__name__}: {error}")
+
+    def poll(self) -> None:
+        """Clear the trouble if nothing has failed for a while."""
+        if self._monotonic() - self._failed_at >= HEALTHY_AFTER_SECONDS:
+            self._logged.clear()
+            self._board.clear(TroubleKind.EVALUATION_FAILED, COMPONENT)
+
+    async def run(self) -> None:
+        """Poll until cancelled."""
+        while True:
+            await asyncio.sleep(POLL_SECONDS)
+            self.poll()

@@ -1,0 +1,90 @@
+"""Rebuild the 30-day statistics from the ledgers when the engine has missed entries of the feed (shell).
+
+That happens when its state was lost, or is older than the feed. Evaluation does not wait for the rebuild.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Sequence
+
+from cfa.engine.engine import Engine
+from cfa.engine.state.database import StateStore
+from cfa.feeds.collector_client import CollectorClient
+from cfa.feeds.port import FeedUnavailable
+from cfa.statistics.ledger_counts import KIND, LedgerCounts
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.totals import merge_totals
+
+logger = logging.getLogger("cfa.engine")
+
+HOUR = 3_600
+POLL_SECONDS, RETRY_SECONDS = 2.0, 30.0
+PATH_HOURS_PER_REQUEST = 5_000
+SETTLED_SECONDS = 60
+"""An hour is taken from the ledger once it has been over for this long. Later ones come from the feed."""
+
+
+class StatisticsRebuilder:
+    """A background task. A rebuild that a restart interrupts begins again."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        store: StateStore,
+        ledgers: Sequence[CollectorClient],
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        self._engine, self._store, self._ledgers, self._clock = engine, store, ledgers, clock
+
+    async def run(self) -> None:
+        """Rebuild whenever entries were missed, until cancelled."""
+        engine, store = self._engine, self._store
+        if await store.run(store.has_missed_entries):
+            engine.missed_entries.set()
+        while await engine.missed_entries.wait():
+            engine.missed_entries.clear()
+            await store.run(store.set_missed_entries, has_missed=True)
+            await self._wait_for_feed()
+            await self._rebuild_with_retries()
+            await engine.wait_for_snapshot()
+            await store.run(store.set_missed_entries, has_missed=False)
+
+    async def _wait_for_feed(self) -> None:
+        """Wait until the engine has read the feed's older entries, whose results would otherwise be counted twice.
+
+        It has once the feed's time is the present, or, if the collector's clock is behind, advances no faster.
+        """
+        evaluator, before = self._engine.evaluator, 0.0
+        while evaluator.feed_at < self._clock() - SETTLED_SECONDS:
+            if 0 < evaluator.feed_at - before <= 2 * POLL_SECONDS:
+                return
+            before = evaluator.feed_at
+            await asyncio.sleep(POLL_SECONDS)
+
+    async def _rebuild_with_retries(self) -> None:
+        has_failed = False
+        while True:
+            try:
+                await self._rebuild()
+            except FeedUnavailable as error:
+                if not has_failed:
+                    logger.warning("cannot rebuild the 30-day statistics yet: %s", error)
+                has_failed = True
+                await asyncio.sleep(RETRY_SECONDS)
+            else:
+                logger.info("rebuilt the 30-day statistics from the ledger")
+                return
+
+    async def _rebuild(self) -> None:
+        evaluator = self._engine.evaluator
+        counts = LedgerCounts(evaluator.statistics)
+        newest = int(evaluator.feed_at - SETTLED_SECONDS) // HOUR * HOUR
+        step = HOUR * max(1, min(24, PATH_HOURS_PER_REQUEST // max(1, len(evaluator.statistics.cube.paths))))
+        for end in range(newest, newest - int(BUDGET_SECONDS), -step):
+            totals = merge_totals([await ledger.totals(KIND, end - step, end) for ledger in self._ledgers])
+            for start in counts.unknown_starts(totals):
+                for ledger in self._ledgers:
+                    counts.add_paths(await ledger.canary_intervals(start, start + INTERVAL_SECONDS))
+            counts.apply(totals)

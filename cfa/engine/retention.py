@@ -1,0 +1,17 @@
+"""Delete expired incidents and notifications periodically (shell)."""
+
+import asyncio
+from collections.abc import Callable
+
+from cfa.engine.state.database import StateStore
+
+PERIOD_SECONDS = 6 * 3600.0
+
+
+async def delete_expired_periodically(store: StateStore, clock: Callable[[], float]) -> None:
+    """Run until cancelled. A clock that jumps ahead deletes nothing early."""
+    now = clock()
+    while True:
+        await asyncio.sleep(PERIOD_SECONDS)
+        now = min(clock(), now + 2 * PERIOD_SECONDS)
+        await store.run(store.delete_expired, now)

@@ -1,0 +1,33 @@
+"""Decide when the engine's next snapshot is due (pure).
+
+The feed can be replayed, so at rest a snapshot only shortens the next start. After an incident event it comes soon,
+because a replay under another configuration or version might not give the same event.
+"""
+
+REST_SECONDS = 120.0
+MAX_REPLAY_SECONDS = 2.0
+"""A snapshot is due once evaluating the entries since the last one has taken this long."""
+MAX_TIME_FRACTION = 0.02
+"""Maximum fraction of time spent on snapshots: large ones are taken less often."""
+MAX_BYTES_PER_SECOND = 100_000
+"""Maximum rate at which snapshots are written to the disk."""
+
+
+class SnapshotSchedule:
+    """Times are monotonic, and ``work_seconds`` is the engine's total time spent on evaluation."""
+
+    def __init__(self, min_seconds: float, at: float) -> None:
+        self._min_seconds = self._period = min_seconds
+        self._saved_at, self._work_seconds = at, 0.0
+        self.has_changes = True
+        """True if something happened that should not wait for ``REST_SECONDS``, such as the engine's start."""
+
+    def is_due(self, at: float, work_seconds: float) -> bool:
+        """Return whether to take a snapshot now."""
+        is_urgent = self.has_changes or work_seconds - self._work_seconds >= MAX_REPLAY_SECONDS
+        return at - self._saved_at >= (self._period if is_urgent else max(self._period, REST_SECONDS))
+
+    def record(self, *, began: float, ended: float, size_bytes: int, work_seconds: float) -> None:
+        """Note that a snapshot was taken."""
+        self._saved_at, self._work_seconds, self.has_changes = ended, work_seconds, False
+        self._period = max(self._min_seconds, (ended - began) / MAX_TIME_FRACTION, size_bytes / MAX_BYTES_PER_SECOND)

@@ -1,0 +1,65 @@
+"""Recognise a damaged state database, and copy its readable rows into a new one (shell)."""
+
+import contextlib
+import sqlite3
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import msgspec
+
+from cfa.incidents.actions import OperatorAction
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification
+
+UNREADABLE = (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError)
+_BODY_TYPES: dict[str, type] = {"incidents": Incident, "outbox": Notification, "actions": OperatorAction}
+
+
+def is_intact(database: sqlite3.Connection, *, with_bodies: bool = False) -> bool:
+    """Check the database's structure and, on request, the JSON in its rows, for which SQLite has no checksum."""
+    try:
+        for table, body_type in _BODY_TYPES.items() if with_bodies else ():
+            for (body,) in database.execute(f"SELECT CAST(body AS BLOB) FROM {table}"):  # noqa: S608 -- constants
+                msgspec.json.decode(body, type=body_type)
+        return database.execute("PRAGMA quick_check(1)").fetchall() == [("ok",)]
+    except UNREADABLE:
+        return False
+
+
+def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -> None:
+    """Fill the empty tables of ``target`` with all rows that can still be read from ``source``."""
+    tables = target.execute("SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'")
+    for (table,) in tables.fetchall():
+        info = target.execute(f"PRAGMA table_info({table})").fetchall()
+        columns, key = [column[1] for column in info], next(column[1] for column in info if column[5])
+        insert = f"INSERT OR IGNORE INTO {table} VALUES ({', '.join('?' * len(columns))})"  # noqa: S608 -- our own tables
+        for row in _readable_rows(source, table, columns, key):
+            with contextlib.suppress(*UNREADABLE, TypeError):
+                if table in _BODY_TYPES:
+                    msgspec.json.decode(row[columns.index("body")], type=_BODY_TYPES[table])
+                target.execute(insert, row)
+    # The number of a lost row may be in flight. If it were used again, another notification would be marked as sent.
+    target.execute("DELETE FROM sqlite_sequence WHERE name = 'outbox'")
+    target.execute("INSERT INTO sqlite_sequence VALUES ('outbox', ?)", (time.time_ns() // 1_000,))
+
+
+def _readable_rows(source: sqlite3.Connection, table: str, columns: list[str], key: str) -> Iterator[tuple[Any, ...]]:
+    """Yield a table's rows key by key. A scan ends at a damaged page, so keys come from both ends and each index."""
+    select = f"SELECT {', '.join(columns)} FROM {table}"  # noqa: S608 -- our own tables
+    keys = {
+        row[0] for order in ("ASC", "DESC") for row in _scan(source, f"SELECT {key} FROM {table} ORDER BY 1 {order}")
+    }  # noqa: S608
+    for index in list(_scan(source, f"PRAGMA index_list({table})")):
+        first = [column[2] for column in _scan(source, f"PRAGMA index_info({index[1]})")][:1]
+        order = f"ORDER BY {first[0]}" if first and first[0] else ""
+        keys |= {row[0] for row in _scan(source, f"SELECT {key} FROM {table} INDEXED BY {index[1]} {order}")}  # noqa: S608
+    # A scan reads one row ahead, and so loses the last row before the damage.
+    keys |= {each + step for each in keys if isinstance(each, int) and abs(each) < 2**62 for step in (-1, 1)}
+    for each in keys:
+        yield from _scan(source, f"{select} WHERE {key} = ?", each)
+
+
+def _scan(source: sqlite3.Connection, query: str, *values: object) -> Iterator[tuple[Any, ...]]:
+    with contextlib.suppress(*UNREADABLE):
+        yield from source.execute(query, values)

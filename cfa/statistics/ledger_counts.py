@@ -1,0 +1,74 @@
+"""Put the ledger's counts into the rolling windows, in place of results that the engine has not seen (pure)."""
+
+from collections.abc import Iterable
+
+import numpy as np
+
+from cfa.statistics.cube import AttemptPath, path_of
+from cfa.statistics.intake import CanaryStatistics
+from cfa.statistics.windows import EXCLUDED, KIND_OF, KINDS, RESOLUTIONS
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.totals import TotalKey, Totals
+
+KIND = "checks"
+"""The kind of totals that is needed."""
+SCOPES = frozenset({"region", "operation", "service", "table", "endpoint", "observer_zone"})
+"""The kinds of scope that follow from the dimensions of those totals."""
+
+
+class LedgerCounts:
+    """Maps totals to the scopes of ``statistics``, through a path that has the same dimensions."""
+
+    def __init__(self, statistics: CanaryStatistics) -> None:
+        self._statistics = statistics
+        self._paths: dict[tuple[str | None, ...], int] = {}
+        self._indexed = 0
+
+    def unknown_starts(self, totals: Totals) -> list[int]:
+        """Return intervals whose rows :meth:`add_paths` needs, because the engine has never seen their probes."""
+        unknown = [number for number, key in enumerate(totals.keys) if _counts(key) and self._path_of(key) is None]
+        numbers, first_rows = np.unique(totals.key, return_index=True)
+        return sorted(set(totals.start[first_rows[np.isin(numbers, unknown)]].tolist()))
+
+    def add_paths(self, rows: Iterable[IntervalRow]) -> None:
+        """Create the scopes of these rows."""
+        for row in rows:
+            if row.series.vantage is Vantage.CANARY and row.series.level is Level.ATTEMPT:
+                self._statistics.cube.path_index(path_of(row.series))
+        self._statistics.reserve()
+
+    def apply(self, totals: Totals) -> None:
+        """Replace the windows' counts by totals that cover whole hours. Applying them twice changes nothing."""
+        cube = self._statistics.cube
+        by_kind = np.zeros((len(totals.key), KINDS), np.int64)
+        for outcome, column in zip(OUTCOMES, totals.counts, strict=True):
+            by_kind[:, KIND_OF[outcome]] += column
+        is_excluded = np.array([key.excluded for key in totals.keys], np.bool_)[totals.key]
+        by_kind[is_excluded] = by_kind[is_excluded].sum(axis=1, keepdims=True) * (np.arange(KINDS) == EXCLUDED)
+        paths = [self._path_of(key) if _counts(key) else None for key in totals.keys]
+        path_of_row = np.array([-1 if path is None else path for path in paths], np.intp)[totals.key]
+        is_restorable = np.array([kind in SCOPES for kind, _ in cube.nodes] + [False])  # the last is for the padding
+        for ring, resolution in enumerate(RESOLUTIONS[1:], start=1):
+            buckets = totals.start // resolution.seconds
+            for bucket in np.unique(buckets).tolist():
+                if not self._statistics.windows.holds(ring, bucket):
+                    continue
+                rows = np.flatnonzero((buckets == bucket) & (path_of_row >= 0))
+                members = cube.membership[path_of_row[rows]]
+                row, column = np.nonzero(is_restorable[members])
+                counts = np.zeros((len(cube.nodes), 2, KINDS), np.int64)
+                np.add.at(counts, (members[row, column], cube.side[path_of_row[rows[row]]]), by_kind[rows[row]])
+                self._statistics.windows.overwrite(ring, bucket, counts)
+
+    def _path_of(self, key: TotalKey) -> int | None:
+        paths: list[AttemptPath] = self._statistics.cube.paths
+        for number, path in enumerate(paths[self._indexed :], start=self._indexed):
+            self._paths.setdefault((path.observer_zone, path.endpoint, path.operation, path.table), number)
+        self._indexed = len(paths)
+        return self._paths.get((key.zone, key.endpoint, key.operation.value, key.table))
+
+
+def _counts(key: TotalKey) -> bool:
+    return key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT and not key.recused
