@@ -45,6 +45,7 @@ from cfa.engine.rebuild import StatisticsRebuilder
 from cfa.engine.retention import delete_expired_periodically
 from cfa.engine.standby import PairMember
 from cfa.engine.state.database import StateStore
+from cfa.engine.state.renamed_rows import rename_stored_services
 from cfa.engine.troubles import TroubleMonitor
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.merged_feed import MergedFeed
@@ -148,6 +149,7 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
     """
     with data_folder(config.data_dir, "alarm engine"), StateStore(config.data_dir / "cfa.sqlite") as store:
         await store.run(store.delete_expired, time.time())
+        await store.run(rename_stored_services, config.data_dir / "cfa.sqlite", config.inventory.renames)
         run_active = partial(_run_active, config, store, ports or Ports(), ready)
         if config.pair is None:
             await run_active()

@@ -62,6 +62,7 @@ class Evaluator(EvaluatorState):
 
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
         """Ingest one feed entry and return the resulting incident events, in order."""
+        entry = self.config.inventory.renames.entry(entry)
         self._advance_clock(entry.received_at)
         run, is_canary = self.faults.run, entry.vantage is Vantage.CANARY
         run("statistics", self.statistics.advance, self.at)

@@ -20,6 +20,7 @@ from cfa.detectors.store.candidates import CandidateScope
 from cfa.detectors.store.observers import UntrustedHost
 from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
+from cfa.engine.renamed_snapshot import rename_services
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.model.placement import Placement
@@ -90,7 +91,7 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
             raise ValueError(
                 f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, OLDER_VERSIONS))}"
             )
-        _load_state(evaluator, _upgrade(state))
+        _load_state(evaluator, rename_services(_upgrade(state), evaluator.config.inventory.renames))
         _forget_locations(evaluator)
         if version <= 10:
             move_check_incidents(evaluator)
