@@ -34,6 +34,8 @@ services: {}
 notify: []
 # The weekly report (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
 report: null
+# Scheduled backups (docs/reference/backup.md), e.g. {to: /var/backups/fivenines, every: 24h, keep: 14}.
+backup: null
 
 # The bundled demo store: its zones, routers, storage nodes, DNS names and tables.
 cluster:

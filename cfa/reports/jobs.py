@@ -26,6 +26,7 @@ from cfa.reports.layout import one_line_summary
 from cfa.reports.model import Report
 from cfa.reports.page import render_mail_body
 from cfa.reports.period import Period
+from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
 NICENESS = 5
@@ -75,12 +76,7 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
         for name in files:
             replace_durably(to.folder / name, [(source / name).read_bytes()])
     if to.bucket is not None:
-        from pyarrow import fs  # noqa: PLC0415 -- slow to load
-
-        region = to.region or ("us-east-1" if to.endpoint_url else None)
-        bucket = fs.S3FileSystem(
-            region=region, endpoint_override=to.endpoint_url, connect_timeout=5, request_timeout=30
-        )
+        bucket = connect_to_bucket(to.bucket, to.endpoint_url, to.region)
         for name in files:
             path, metadata = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}", {"Content-Type": media_type(name)}
             with bucket.open_output_stream(path, metadata=metadata) as stream:

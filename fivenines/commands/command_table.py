@@ -31,6 +31,8 @@ COMMANDS = {
     "backtest": "backtest:backtest",
     "config": "config:app",
     "config reload": "reload:reload",
+    "backup": "backup:backup",
+    "restore": "backup:restore",
     "fault": "fault:app",
     "drill": "drill:app",
     "ledger": "ledger:ledger",

@@ -22,6 +22,7 @@ from collector.config import CollectorConfig
 from collector.config.gateway import GatewayConfig
 from collector.gateway.folder import GatewayFolder
 from dashboards.config import ConsoleConfig, GrafanaConfig
+from fivenines.config.backup import Backup
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
@@ -91,6 +92,9 @@ class Config(Watched):
     state_dir: Path = Field(
         DEFAULT_STATE_DIR,
         description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
+    )
+    backup: Backup | None = Field(
+        None, description="The folder or bucket to which `fivenines up` writes backups, and how often."
     )
     cluster: ClusterConfig = ClusterConfig()
     canary: CanarySection = CanarySection()

@@ -84,8 +84,8 @@ def _readers(path: KeyPath) -> set[str] | None:
             return {"canary"} | schedule
         case ("gateway", "data_dir"):
             return None
-        case ("grafana", *_):
-            return {"grafana"}
+        case ("grafana" | "backup", *_):
+            return {str(section)}
         case ("report", *_):
             return {"cfa", COMMANDS}
     return {str(section), COMMANDS} | schedule if section in _SECTIONS else None

@@ -12,6 +12,7 @@ from pathlib import Path
 from prometheus_client import disable_created_metrics
 
 from collector.config.gateway import ListenAddress
+from fivenines.backup.schedule import BackupSchedule
 from fivenines.config import Config
 from fivenines.config.check_names import check_settings, keep_check_names
 from fivenines.embedded import preflight, secrets
@@ -56,7 +57,8 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
-        async with _MonitoringComponents(config, resolved, listen).running(reloader):
+        backups = BackupSchedule(lambda: reloader.config)
+        async with _MonitoringComponents(config, resolved, listen).running(reloader), backups.running():
             release_free_memory()
             yield resolved
 
@@ -69,6 +71,8 @@ def _with_gateway(config: Config, gateway: EmbeddedGateway) -> tuple[ComponentSp
 
 
 class _MonitoringComponents(ComponentTasks):
+    followed = ("backup",)
+
     restarts_components = True
 
     def __init__(self, given: Config, resolved: Config, listen: ListenAddress | None = None) -> None:

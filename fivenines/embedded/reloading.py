@@ -58,11 +58,12 @@ class ComponentRunner(ABC):
     """Base class through which a :class:`Reloader` starts and stops components.
 
     ``name`` identifies this process in reload results. ``fixed`` lists the configuration keys that a reload cannot
-    change.
+    change, and ``followed`` those that take effect without a restart.
     """
 
     name = "up"
     fixed: tuple[str, ...] = RESTART_ONLY_KEYS
+    followed: tuple[str, ...] = ()
 
     @abstractmethod
     def resolve(self, config: Config) -> Config:
@@ -226,7 +227,7 @@ class Reloader:
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
-            {"state_dir", "time_zone", "defaults", "services", "notify", *own_sections},
+            {"state_dir", "time_zone", "defaults", "services", "notify", *own_sections, *runner.followed},
         )
         problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
@@ -247,7 +248,7 @@ class Reloader:
             raise ReloadRejected("\n".join(problems))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart
-        return new_config, keys if sections or reassigned else [], sections
+        return new_config, keys if sections or reassigned else keys_under(keys, runner.followed), sections
 
 
 async def _restart_sections(

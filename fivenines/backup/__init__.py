@@ -1,0 +1,1 @@
+"""Back up and restore an installation's state and configuration (docs/reference/backup.md)."""

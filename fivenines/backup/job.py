@@ -1,0 +1,47 @@
+"""Take one scheduled backup and delete the expired ones, as a low-priority child process of ``up`` (shell).
+
+It reads its arguments pickled from standard input, and prints an :class:`~fivenines.backup.schedule.Outcome`.
+"""
+
+import pickle
+import signal
+import sys
+
+import msgspec
+
+from fivenines.backup.create import create_backup
+from fivenines.backup.layout import ConfigFiles, Layout
+from fivenines.backup.manifest import BackupError
+from fivenines.backup.naming import expired
+from fivenines.backup.schedule import Outcome
+from fivenines.backup.storage import open_storage
+from fivenines.config.backup import BackupConfig
+
+
+def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: ConfigFiles) -> Outcome:
+    """Store a backup, and only then delete old ones."""
+    try:
+        storage = open_storage(settings.to, settings.endpoint_url, settings.region)
+        created = create_backup(layout, config_files, storage, scheduled=True)
+    except (BackupError, OSError, ValueError) as error:
+        return Outcome(problem=f"no backup to {settings.to}: {error}")
+    address = storage.address(created.name)
+    try:
+        for name in expired(storage.names(), created.name, settings.keep):
+            storage.delete(name)
+    except OSError as error:
+        return Outcome(address, f"{address} was written, but old backups cannot be deleted: {error}")
+    if findings := created.verified.findings:
+        return Outcome(address, f"{address} was written, but run `fivenines ledger verify`: {findings[0]}")
+    return Outcome(address)
+
+
+def main() -> None:
+    """Run the job."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))  # so that the scratch folder is deleted
+    outcome = take_scheduled_backup(*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
+    sys.stdout.buffer.write(msgspec.json.encode(outcome))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,129 @@
+"""Find the folders and configuration files of an installation on this machine (shell)."""
+
+import os
+from collections.abc import Iterator
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, SECRETS, STATE
+from fivenines.config import Config
+from fivenines.config.source import DEFAULT_STATE_DIR
+from fivenines_core.io.yaml_values import expand_home
+
+ENGINE_DATABASE = "cfa.sqlite"
+LEDGER_JOURNAL = "ledger.journal"
+SCHEDULE_FILE = "last-backup.json"
+SET_ASIDE_PREFIX = "before-restore-"
+_SKIPPED = (
+    "lock", ".*", "*-wal", "*-shm", "*-journal", "*.draft", "*.new", "*.damaged*", f"{SET_ASIDE_PREFIX}*",
+    "tmp????????",  # the drafts of a report
+    "history-index.db",  # rebuilt from the history
+    "given.json",  # it would make commands use the old folders, which resolved.json names
+    "journal-complete-*",
+    LEDGER_JOURNAL,
+    SCHEDULE_FILE,
+)  # fmt: skip
+_ONLY = {STATE: "*.json", CANARY: "*.checks.json"}
+"""Sections of which only these top-level files are saved. A spool's results would be counted twice after a restore."""
+
+
+@dataclass(frozen=True)
+class Layout:
+    """The absolute folder of each section of the state, and the address of a history that is in a bucket."""
+
+    folders: dict[str, Path]
+    run_by_up: bool
+    remote_history: str | None = None
+
+    @property
+    def state_dir(self) -> Path:
+        """The state folder."""
+        return self.folders[STATE]
+
+    def files(self, section: str) -> dict[Path, os.stat_result]:
+        """Return the section's files that belong in a backup, by relative path."""
+        folder, files = self.folders[section], {}
+        for path in folder.glob(_ONLY[section]) if section in _ONLY else self._walk(folder):
+            try:
+                if not _is_skipped(path.name) and path.is_file():
+                    files[path.relative_to(folder)] = path.stat()
+            except FileNotFoundError:
+                continue
+        return files
+
+    def _walk(self, folder: Path) -> Iterator[Path]:
+        for path in self._children(folder):
+            if not path.is_dir():
+                yield path
+            elif not _is_skipped(path.name):
+                yield from self._walk(path)
+
+    def _children(self, folder: Path) -> list[Path]:
+        """Return the folder's entries, except those that are the folder of another section."""
+        try:
+            return [path for path in folder.iterdir() if path not in self.folders.values()]
+        except FileNotFoundError:
+            return []
+
+    def entries(self, section: str) -> list[Path]:
+        """Return the files and folders that a restore replaces, which are more than a backup holds."""
+        folder = self.folders[section]
+        paths = folder.glob(_ONLY[STATE]) if section == STATE else self._children(folder)
+        return [
+            path
+            for path in paths
+            if path.name not in ("lock", "lost+found") and not path.name.startswith((".", SET_ASIDE_PREFIX))
+        ]
+
+
+def _is_skipped(name: str) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in _SKIPPED)
+
+
+def find_layout(config: Config, *, run_by_up: bool) -> Layout:
+    """Return the folders. ``up`` moves those that have their default into ``state_dir``; separate components do not."""
+
+    def place(folder: Path, name: str) -> Path:
+        return config.state_dir / name if run_by_up and folder == DEFAULT_STATE_DIR / name else folder
+
+    collector = place(config.collector.data_dir, "collector")
+    history = config.collector.history.url or ""
+    is_remote = history.startswith("s3://")
+    folders = {
+        STATE: config.state_dir,
+        SECRETS: config.state_dir / "secrets",
+        GATEWAY: config.gateway.folder(config.state_dir),
+        CANARY: place(config.canary.spool.dir or DEFAULT_STATE_DIR / "canary", "canary"),
+        ENGINE: place(config.cfa.data_dir, "cfa"),
+        COLLECTOR: collector,
+        HISTORY: Path(history.removeprefix("file://")) if history and not is_remote else collector / "history",
+    }
+    absolute = {section: _absolute(folder.expanduser()) for section, folder in folders.items()}
+    return Layout(absolute, run_by_up, history if is_remote else None)
+
+
+@dataclass(frozen=True)
+class ConfigFiles:
+    """The configuration file, the files that it includes, and those that its settings name, as absolute paths."""
+
+    main: Path | None = None
+    included: tuple[Path, ...] = ()
+    named: tuple[Path, ...] = ()
+
+
+def find_config_files(config: Config) -> ConfigFiles:
+    """Return the files that ``config`` was read from or refers to."""
+    tree = config.origin.tree
+    if not tree.file:
+        return ConfigFiles()
+    named = {
+        _absolute(Path(expand_home(leaf.text())))
+        for keys, leaf in tree.leaves()
+        if keys and not leaf.is_null and str(keys[-1]).endswith(("_file", "burn_rate_rules"))
+    }
+    return ConfigFiles(_absolute(Path(tree.file)), tuple(map(_absolute, config.origin.included)), tuple(sorted(named)))
+
+
+def _absolute(path: Path) -> Path:
+    return Path(os.path.abspath(path))  # noqa: PTH100 -- resolve() would follow the links of a mounted ConfigMap

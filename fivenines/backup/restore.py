@@ -1,0 +1,120 @@
+"""Replace an installation's state with that of an unpacked, verified backup (shell)."""
+
+import contextlib
+import fcntl
+import os
+import shutil
+import sqlite3
+import tempfile
+import time
+from collections.abc import Collection, Iterator
+from pathlib import Path
+
+from canary.reporting.counts import BatchContent
+from canary.reporting.spool_files import DiskStore
+from canary.schedule.plan import hosts
+from collector.gateway.folder import GatewayFolder
+from collector.ledger.file import database_path
+from fivenines.backup.layout import LEDGER_JOURNAL, SET_ASIDE_PREFIX, Layout
+from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, STATE, BackupError
+from fivenines.backup.naming import timestamp
+from fivenines.backup.scratch import require_space
+from fivenines.config import Config
+from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.io.read_only_database import connect_read_only
+
+
+@contextlib.contextmanager
+def stopped(layout: Layout) -> Iterator[None]:
+    """Hold the components' locks during the block. Raises :class:`BackupError` if one of them is running."""
+    folders = layout.folders
+    locked = [folders[STATE], folders[COLLECTOR], folders[ENGINE]]
+    locked += [path.parent for path in folders[CANARY].glob("*/lock")]
+    running = "fivenines is running with {}; stop it first, or restore in another folder"
+    with contextlib.ExitStack() as stack:
+        for folder in dict.fromkeys(locked):
+            if folder.exists():
+                try:
+                    fcntl.flock(stack.enter_context((folder / "lock").open("a")), fcntl.LOCK_EX | fcntl.LOCK_NB)
+                except BlockingIOError as error:
+                    raise BackupError(running.format(folder)) from error
+        if GatewayFolder(folders[GATEWAY]).is_listening():
+            raise BackupError(running.format(folders[GATEWAY]))
+        yield
+
+
+def restore_state(unpacked: Path, layout: Layout, config: Config, *, force: bool) -> Path | None:
+    """Move the unpacked sections into their folders, and return the folder with the former state, if there was any.
+
+    Raises :class:`BackupError`, before anything is changed, if there is state and ``force`` is False.
+    """
+    existing = {section: entries for section in layout.folders if (entries := layout.entries(section))}
+    if not (unpacked / HISTORY).exists() and not layout.folders[HISTORY].is_relative_to(layout.folders[COLLECTOR]):
+        existing.pop(HISTORY, None)  # other collectors may share it
+    if existing and not force:
+        folders = _outermost([layout.folders[section] for section in existing])
+        raise BackupError(
+            f"there is already state in {', '.join(map(str, folders))}; "
+            "use --force to set it aside, or restore in another folder"
+        )
+    make_folder(layout.state_dir, 0o700)
+    arrivals = {section: folder for section, folder in layout.folders.items() if (unpacked / section).exists()}
+    for section, folder in arrivals.items():
+        make_folder(folder, 0o700)
+        if folder.stat().st_dev != unpacked.stat().st_dev:
+            require_space(folder, sum(path.stat().st_size for path in (unpacked / section).rglob("*")))
+    set_aside = _set_aside(existing, layout.state_dir) if existing else None
+    for section, folder in arrivals.items():
+        for entry in (unpacked / section).iterdir():
+            shutil.move(entry, folder / entry.name)
+    if COLLECTOR in arrivals:
+        # As after a power cut: the collector skips the cursors that the engine may have read from its memory.
+        (arrivals[COLLECTOR] / LEDGER_JOURNAL).touch(0o600)
+    _start_spools(layout, config)
+    _finish(layout)
+    return set_aside
+
+
+def _outermost(folders: Collection[Path]) -> list[Path]:
+    return [folder for folder in dict.fromkeys(folders) if not any(other in folder.parents for other in folders)]
+
+
+def _set_aside(existing: dict[str, list[Path]], state_dir: Path) -> Path:
+    target = Path(tempfile.mkdtemp(prefix=f"{SET_ASIDE_PREFIX}{timestamp(time.time())}-", dir=state_dir))
+    names = {STATE: "", ENGINE: "cfa", HISTORY: "collector/history"}  # as in a state folder, so that it works as one
+    for section, entries in existing.items():
+        folder = target / names.get(section, section)
+        folder.mkdir(parents=True, exist_ok=True)
+        for entry in entries:
+            shutil.move(entry, folder / entry.name)
+    return target
+
+
+def _start_spools(layout: Layout, config: Config) -> None:
+    """Note in each local canary's spool when the ledger last heard from it, so that it reports the gap as unobserved."""
+    ledger = database_path(layout.folders[COLLECTOR])
+    if config.canary.spool.dir is None or not ledger.exists():
+        return
+    try:
+        with contextlib.closing(connect_read_only(ledger)) as database:
+            last_at = dict(database.execute("SELECT host, max(last_at) FROM senders GROUP BY host"))
+    except sqlite3.OperationalError:  # an empty file, which the verification has reported
+        return
+    for host in hosts(config.canary):
+        if host.name in last_at:
+            spool = DiskStore(layout.folders[CANARY] / host.name, max_bytes=config.canary.spool.max_bytes)
+            spool.put(BatchContent(), now=last_at[host.name], keep=True)
+            spool.close()
+
+
+def _finish(layout: Layout) -> None:
+    """Make the restored files durable. After ``sudo``, give them to the owner of the state folder."""
+    owner = layout.state_dir.stat()
+    for section, folder in layout.folders.items():
+        if not folder.exists():
+            continue
+        entries = [folder, *folder.glob("lock"), *layout.entries(section)]
+        for path in (*entries, *(path for entry in entries[1:] if entry.is_dir() for path in entry.rglob("*"))):
+            if os.geteuid() == 0 and owner.st_uid != 0:
+                os.chown(path, owner.st_uid, owner.st_gid, follow_symlinks=False)
+            sync_folder(path)  # the same call syncs a file

@@ -1,0 +1,162 @@
+"""Copy an installation's state to a folder while its components may be writing (shell).
+
+The copy is a state that a crash could have left, so the components recover from it as after kill -9. Each reader of a
+log is therefore copied before that log: the engine's checkpoints before its database, the engine and the positions of
+remote write before the ledger and the bulk counters, and the ledger before the history that it refers to.
+
+Both main databases are read as of the same instant. Otherwise the restored engine would evaluate again what happened
+during the copy, and repeat its pages.
+"""
+
+import contextlib
+import shutil
+import sqlite3
+from collections.abc import Collection, Iterator
+from pathlib import Path
+
+from collector.ledger.file import FILE_NAME as LEDGER_DATABASE
+from fivenines.backup.archive import Progress
+from fivenines.backup.layout import ENGINE_DATABASE, ConfigFiles, Layout
+from fivenines.backup.manifest import (
+    CANARY,
+    COLLECTOR,
+    CONFIG,
+    ENGINE,
+    GATEWAY,
+    HISTORY,
+    OUTSIDE_CONFIG,
+    SECRETS,
+    STATE,
+    BackupError,
+)
+from fivenines_core.io.read_only_database import connect_read_only
+
+PASSES_MAX = 50
+PAGES_PER_STEP = 1024
+_DATABASE_SUFFIXES = (".db", ".sqlite")
+_MAIN_DATABASES = {ENGINE: Path(ENGINE_DATABASE), COLLECTOR: Path(LEDGER_DATABASE)}
+
+
+def is_database(path: Path) -> bool:
+    """Return True if the name is that of a SQLite file."""
+    return path.suffix in _DATABASE_SUFFIXES
+
+
+def state_size(layout: Layout) -> int:
+    """Return an upper estimate of the bytes that :func:`copy_state` writes."""
+    size = 0
+    for section, folder in layout.folders.items():
+        for name, status in layout.files(section).items():
+            size += status.st_size
+            with contextlib.suppress(FileNotFoundError):
+                size += Path(f"{folder / name}-wal").stat().st_size if is_database(name) else 0
+    return size
+
+
+def copy_state(layout: Layout, target: Path, progress: Progress) -> None:
+    """Copy each section to its folder in ``target``."""
+    for section in (STATE, SECRETS, GATEWAY, CANARY, ENGINE):
+        _copy_plain_files(layout, section, target / section)
+    main = [(section, name) for section, name in _MAIN_DATABASES.items() if (layout.folders[section] / name).exists()]
+    for section in _MAIN_DATABASES:
+        for name in filter(is_database, layout.files(section)):
+            if (section, name) not in main:
+                _copy_databases(layout, [(section, name)], target, lambda _: None)
+    _copy_databases(layout, main, target, progress)
+    for section in (COLLECTOR, HISTORY):
+        _copy_plain_files(layout, section, target / section)
+
+
+def _copy_plain_files(layout: Layout, section: str, target: Path) -> None:
+    """Copy the section's other files, until a pass during which none was added, replaced or deleted.
+
+    Their owners only append to a file or replace it by renaming, so the files then belong together.
+    """
+    copied: dict[Path, tuple[int, int, int]] = {}
+    files = _plain_files(layout, section)
+    for _ in range(PASSES_MAX):
+        for name in copied.keys() - files.keys():
+            (target / name).unlink()
+            del copied[name]
+        for name, version in files.items():
+            if copied.get(name) != version:
+                with contextlib.suppress(FileNotFoundError):
+                    _copy_file(layout.folders[section] / name, target / name)
+                    copied[name] = version
+        files = _plain_files(layout, section)
+        if files.keys() == copied.keys() and all(files[name][0] == copied[name][0] for name in files):
+            return
+    raise BackupError(f"the files in {layout.folders[section]} change faster than they can be copied; try again")
+
+
+def _plain_files(layout: Layout, section: str) -> dict[Path, tuple[int, int, int]]:
+    files = layout.files(section).items()
+    return {name: (file.st_ino, file.st_size, file.st_mtime_ns) for name, file in files if not is_database(name)}
+
+
+def _copy_file(source: Path, target: Path) -> None:
+    target.parent.mkdir(parents=True, exist_ok=True)
+    mode = source.stat().st_mode & 0o777 | 0o600
+    shutil.copyfile(source, target)
+    target.chmod(mode)
+
+
+def _copy_databases(layout: Layout, names: Collection[tuple[str, Path]], target: Path, progress: Progress) -> None:
+    """Begin to read all the databases, in order, and then copy each as it was at that time. Writers do not wait."""
+    with contextlib.ExitStack() as stack:
+        readers = {}
+        for section, name in names:
+            with _explaining_errors(layout.folders[section] / name):
+                reader = stack.enter_context(contextlib.closing(connect_read_only(layout.folders[section] / name)))
+                reader.execute("BEGIN")
+                reader.execute("SELECT count(*) FROM sqlite_master").fetchone()  # the first read fixes the snapshot
+            readers[section, name] = reader
+        for (section, name), reader in readers.items():
+            path = target / section / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.touch(0o600)
+            with _explaining_errors(layout.folders[section] / name), contextlib.closing(sqlite3.connect(path)) as copy:
+                copy.execute("PRAGMA synchronous = OFF")
+                reader.backup(
+                    copy, pages=PAGES_PER_STEP, progress=lambda _, left, all_: progress(1 - left / (all_ or 1))
+                )
+                copy.execute("PRAGMA journal_mode = DELETE")  # so that reading the copy creates no other files
+            reader.close()
+
+
+@contextlib.contextmanager
+def _explaining_errors(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except sqlite3.Error as error:
+        raise BackupError(f"{path} cannot be copied ({error})") from error
+
+
+def copy_config(files: ConfigFiles, layout: Layout, target: Path) -> tuple[dict[str, str], list[str]]:
+    """Copy the configuration; return the included files outside its folder by name, and a note for each file left out.
+
+    A file that a setting names is copied only if it is in the configuration's folder.
+    """
+    if files.main is None:
+        return {}, []
+    root, outside, left_out = files.main.parent, dict[str, str](), []
+    for path in (files.main, *files.included):
+        if not path.is_file():
+            left_out.append(f"{path}, which is gone")
+        elif path.is_relative_to(root):
+            _copy_file(path, target / CONFIG / path.relative_to(root))
+        else:
+            name = f"{len(outside) + 1}-{path.name}"
+            outside[name] = str(path)
+            _copy_file(path, target / OUTSIDE_CONFIG / name)
+    for path in files.named:
+        if path.is_relative_to(layout.folders[SECRETS]):
+            continue
+        try:
+            if path.is_file() and path.is_relative_to(root):
+                _copy_file(path, target / CONFIG / path.relative_to(root))
+            elif path.exists():
+                left_out.append(f"{path}, which is outside the configuration's folder")
+        except PermissionError:
+            left_out.append(f"{path}, which this user may not read")
+    return outside, left_out
