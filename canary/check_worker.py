@@ -230,6 +230,7 @@ class CheckWorker:
         trace, verdict = await runner.run(check, tick.number + self._host.rank, deadline, address)
         if verdict.reason == OUT_OF_FILES:
             self._shortage.record_skip(trace.ended)
+        is_reported = trace.verdict or trace.warning or trace.steps  # a plain success is only counted
         result = ProbeResult(
             cell=tick.cell,
             table=check.service or check.name,
@@ -239,7 +240,7 @@ class CheckWorker:
             trace=trace,
             verdict=verdict,
             level=level,
-            request_summary=trace.failed_step or check.request_summary,
+            request_summary=trace.failed_step or check.request_summary if is_reported else None,
         )
         is_counted = self._recorder.record(result)
         if self._checks.get(check.name) is running:

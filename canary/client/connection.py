@@ -12,6 +12,7 @@ from typing import cast
 
 from canary.client.expiry import Chain
 from canary.client.response import MAX_BODY_BYTES, MalformedHttp, Response, ResponseParser
+from canary.client.tls_layer import TlsLayer
 from canary.config.names import is_address
 
 OPEN_BODY_POLL_SECONDS = 0.1
@@ -118,9 +119,12 @@ class HttpConnection(asyncio.Protocol):
         if plain is None:
             raise ConnectionLost("closed")
         try:
-            self._transport = await self._loop.start_tls(
-                plain, self, tls, server_hostname=server_name, ssl_shutdown_timeout=1.0
-            )
+            if plain.get_extra_info("socket") is None:  # a simulated network, which has its own handshake
+                self._transport = await self._loop.start_tls(plain, self, tls, server_hostname=server_name)
+            else:
+                layer = TlsLayer(plain, self, tls, server_name)
+                self._transport = cast("asyncio.Transport", layer)
+                await layer.handshake
         except BaseException:
             plain.abort()
             raise

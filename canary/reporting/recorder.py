@@ -30,6 +30,7 @@ from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Obser
 from fivenines_core.wire.own_faults import HOST_FAULTS, OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
+MAX_CACHED_SERIES = 100_000
 STOOD_STILL_SECONDS = 5.0
 """If this process stalls for this long (e.g. on a suspended machine), failures meanwhile are not counted.
 
@@ -192,7 +193,7 @@ class Recorder:
         key = (result.cell, result.table, result.level, path)
         counters = self._counters.get(key)
         if counters is None:
-            if len(self._counters) >= MAX_CACHED_PATHS:
+            if len(self._counters) >= MAX_CACHED_SERIES:
                 self._counters.clear()
             counter = self._counts.new_counter(self._new_series(result, path))
             counters = self._counters[key] = (counter, self._metrics.stats_for(result.cell, result.level))

@@ -39,6 +39,10 @@ class Host:
     is_joined: bool = False
 
 
+BURST_SECONDS = 0.01
+"""Probes that start together share the event loop's wake-ups and the CPU's caches."""
+
+
 class Cell(msgspec.Struct, frozen=True, gc=False):
     """One recurring probe. ``index`` is its position among a host's cells. For a check, ``endpoint`` is its name."""
 
@@ -138,9 +142,17 @@ def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, 
     """Return the phases of a group's cells on a host.
 
     A joined host derives each from the names alone, so that no cell's ticks move when others are added or removed.
+    Elsewhere they are spread evenly, but checks closer than ``BURST_SECONDS`` start together.
     """
     if not host.is_joined:
-        return phases(len(group.cells), host_count, host.rank)
+        spread = phases(len(group.cells), host_count, host.rank)
+        if len(spread) * BURST_SECONDS <= group.cadence_seconds:
+            return spread
+        step = BURST_SECONDS / group.cadence_seconds
+        return tuple(
+            phase // step * step if cell.operation is OperationClass.CHECK else phase
+            for cell, phase in zip(group.cells, spread, strict=True)
+        )
     names = (f"{host.name} {cell.endpoint} {cell.operation} {cell.connection}" for cell in group.cells)
     return tuple(int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32 for name in names)
 
