@@ -1,39 +1,61 @@
-"""What watching services takes: `fivenines up` beside Prometheus with blackbox_exporter, the same checks of one server at the same time.
+"""The cost of watching services: `fivenines up` beside Prometheus with blackbox_exporter, with the same checks.
 
-Each check is asked every ten seconds over a new connection. CPU and memory are those of the whole program on either side, from /proc.
-Prometheus keeps the results and has a rule for each check; the Alertmanager that it needs to page is left out.
-``BENCH_SECONDS`` changes how long is measured.
+Each check is probed every ten seconds over a new connection, and each program has its own server, which counts the
+probes. CPU, memory and bytes written are those of the whole program, from /proc. Prometheus keeps the results and has
+one alert rule; the Alertmanager that it needs to page is left out.
+
+The rows up to 1,000 checks run together for five minutes, which includes all periodic writes. With 10,000 checks each
+program runs alone. ``BENCH_ROWS`` selects rows, such as ``20-http,10000-https,dead-service,weekly-report``.
+``BENCH_PROGRAMS=fivenines`` leaves Prometheus out, and ``BENCH_SECONDS`` changes how long a row is measured.
 """
 
+import asyncio
 import contextlib
 import json
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass, field
+from importlib import import_module
 from pathlib import Path
 
-from benchmarks.canary_cost import BLACKBOX, target
+from benchmarks.canary_cost import BLACKBOX, Target, target
 from benchmarks.figures import Result
+from benchmarks.key_exchange import relay
 from benchmarks.processes import cpu_seconds, memory_bytes, running
 from benchmarks.target_files import free_port
 
-CHECKS = (20, 1000)
+ROWS = {f"{checks}-{scheme}": (checks, scheme) for checks in (20, 1000, 10_000) for scheme in ("http", "https")}
+OTHER_ROWS = {"dead-service": "benchmarks.dead_service", "weekly-report": "benchmarks.weekly_report"}
 EVERY_SECONDS = 10
-WARM_UP_SECONDS = 60.0
-SECONDS = float(os.environ.get("BENCH_SECONDS", "60"))
+ALONE_FROM_CHECKS = 10_000
+WARM_UP_SECONDS = 30.0
+TOGETHER_SECONDS, ALONE_SECONDS = (float(os.environ.get("BENCH_SECONDS", default)) for default in (300, 30))
+START_TIMEOUT_SECONDS = 300.0
 PROMETHEUS = shutil.which("prometheus")
 FIVENINES = Path(sys.executable).parent / "fivenines"
 RULES = "groups: [{name: checks, rules: [{alert: Down, expr: probe_success == 0, for: 10s}]}]"
+COLUMNS = {
+    "probes_per_second": ("probes/s", ".1f"),
+    "core_percent": ("% of a core", ".1f"),
+    "mb": ("MB resident", ".0f"),
+    "written_mb_per_day": ("MB written a day", ",.0f"),
+    "open_files": ("open files", ".0f"),
+    "start_cpu_seconds": ("start, CPU s", ".1f"),
+    "status_seconds": ("status, s", ".2f"),
+}
 
 
 @contextlib.contextmanager
-def fivenines(folder: Path, urls: list[str]) -> Iterator[tuple[int, ...]]:
-    """Ten checks a service, everything in one process."""
+def fivenines(folder: Path, urls: list[str], authority: Path | None) -> Iterator[tuple[int, ...]]:
+    """Ten checks a service, everything in one process. The block begins when it has started."""
+    settings = {"every": EVERY_SECONDS} | ({"ca_file": str(authority)} if authority else {})
     services = {
-        f"service-{first // 10}": [{"url": url, "every": EVERY_SECONDS} for url in urls[first : first + 10]]
+        f"service-{first // 10}": [{"url": url, **settings} for url in urls[first : first + 10]]
         for first in range(0, len(urls), 10)
     }
     ports = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
@@ -43,19 +65,25 @@ def fivenines(folder: Path, urls: list[str]) -> Iterator[tuple[int, ...]]:
         "canary": {"admin_ports": {"local": free_port()}},
         **ports,
     }
-    path = folder / "fivenines.yaml"
+    path, log = folder / "fivenines.yaml", folder / "fivenines.log"
     path.write_text(json.dumps(config), encoding="utf-8")
-    with running([str(FIVENINES), "up", "--quiet", "--config", str(path)], folder / "fivenines.log") as pid:
+    with running([str(FIVENINES), "up", "--quiet", "--config", str(path)], log) as pid:
+        deadline = time.monotonic() + START_TIMEOUT_SECONDS
+        while "Watching" not in log.read_text():
+            if time.monotonic() > deadline or not memory_bytes((pid,)):
+                raise RuntimeError(f"fivenines up did not start:\n{log.read_text()}")
+            time.sleep(0.1)
         yield (pid,)
 
 
 @contextlib.contextmanager
-def prometheus(folder: Path, urls: list[str]) -> Iterator[tuple[int, ...]]:
+def prometheus(folder: Path, urls: list[str], authority: Path | None) -> Iterator[tuple[int, ...]]:
     """As blackbox_exporter's own page configures it."""
     assert BLACKBOX
     assert PROMETHEUS
     blackbox, port = f"127.0.0.1:{free_port()}", free_port()
-    (folder / "blackbox.yml").write_text("modules: {http: {prober: http, http: {preferred_ip_protocol: ip4}}}")
+    http = {"preferred_ip_protocol": "ip4", "tls_config": {"ca_file": str(authority)} if authority else {}}
+    (folder / "blackbox.yml").write_text(json.dumps({"modules": {"http": {"prober": "http", "http": http}}}))
     (folder / "rules.yml").write_text(RULES)
     relabel = [
         {"source_labels": ["__address__"], "target_label": "__param_target"},
@@ -86,37 +114,120 @@ def prometheus(folder: Path, urls: list[str]) -> Iterator[tuple[int, ...]]:
         yield one, other
 
 
-def measure(checks: int) -> dict[str, float]:
-    """Both at work on as many checks."""
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as stack:
-        at = stack.enter_context(target(Path(name), tls=False))
-        urls = [f"http://127.0.0.1:{at.port}/{number}" for number in range(checks)]
-        pids = {"fivenines": stack.enter_context(fivenines(Path(name), urls))}
-        if BLACKBOX and PROMETHEUS:
-            pids["prometheus"] = stack.enter_context(prometheus(Path(name), urls))
-        time.sleep(WARM_UP_SECONDS)
-        used = {who: cpu_seconds(its) for who, its in pids.items()}
+PROGRAMS = {"fivenines": fivenines} | ({"prometheus": prometheus} if BLACKBOX and PROMETHEUS else {})
+
+
+@dataclass
+class Case:
+    """One program with one row's checks. ``groups`` holds the key exchanges that it negotiated."""
+
+    row: str
+    program: str
+    groups: set[str] = field(default_factory=set)
+    figures: dict[str, float] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Started:
+    """A case that is running, with its folder, server and processes."""
+
+    case: Case
+    folder: Path
+    server: Target
+    pids: tuple[int, ...]
+
+    def totals(self) -> dict[str, float]:
+        """Return the totals so far, scaled so that their growth per second is the figure of the same name."""
+        counters = (Path(f"/proc/{pid}/io").read_text().partition("\nwrite_bytes:")[2] for pid in self.pids)
+        return {
+            "probes_per_second": asyncio.run(self.server.answered()),
+            "core_percent": cpu_seconds(self.pids) * 100,
+            "written_mb_per_day": sum(int(text.split()[0]) for text in counters) * 86_400 / 1e6,
+        }
+
+
+def start(case: Case, stack: contextlib.ExitStack) -> Started:
+    """Start a case's server and program, until ``stack`` is closed."""
+    checks, scheme = ROWS[case.row]
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    server = stack.enter_context(target(folder, tls=scheme == "https"))
+    ports = [server.port] * checks
+    if server.authority:
+        ports[0] = stack.enter_context(relay(server.port, case.groups))
+    urls = [f"{scheme}://127.0.0.1:{port}/{number}" for number, port in enumerate(ports)]
+    pids = stack.enter_context(PROGRAMS[case.program](folder, urls, server.authority))
+    if case.program == "fivenines":
+        case.figures["start_cpu_seconds"] = cpu_seconds(pids)
+    return Started(case, folder, server, pids)
+
+
+def status_seconds(folder: Path) -> float:
+    """Return the shortest wall time of three runs of ``fivenines status``; infinite if all of them fail."""
+    command, times = [str(FIVENINES), "status", "--config", str(folder / "fivenines.yaml")], [float("inf")]
+    for _ in range(3):
         began = time.monotonic()
-        time.sleep(SECONDS)
-        took = time.monotonic() - began
-        found = {f"{who}_core_percent": (cpu_seconds(its) - used[who]) / took * 100 for who, its in pids.items()}
-        return found | {f"{who}_mb": memory_bytes(its) / 1e6 for who, its in pids.items()}
+        if subprocess.run(command, capture_output=True, check=False).stdout:
+            times.append(time.monotonic() - began)
+    return min(times)
+
+
+def measure(cases: list[Case], seconds: float) -> None:
+    """Run the cases at the same time, and fill in their figures."""
+    with contextlib.ExitStack() as stack:
+        started = [start(case, stack) for case in cases]
+        time.sleep(WARM_UP_SECONDS)
+        before = [(each.totals(), time.monotonic()) for each in started]
+        time.sleep(seconds)
+        for each, (totals, began) in zip(started, before, strict=True):
+            after, took = each.totals(), time.monotonic() - began
+            each.case.figures |= {name: (after[name] - totals[name]) / took for name in totals}
+            each.case.figures["mb"] = memory_bytes(each.pids) / 1e6
+            each.case.figures["open_files"] = sum(len(list(Path(f"/proc/{pid}/fd").iterdir())) for pid in each.pids)
+        for each in started:
+            if each.case.program == "fivenines":
+                each.case.figures["status_seconds"] = status_seconds(each.folder)
+
+
+def selected(variable: str, known: list[str]) -> list[str]:
+    """Return the names that an environment variable lists, by default all ``known`` ones."""
+    names = os.environ.get(variable, "").replace(",", " ").split() or known
+    if unknown := [name for name in names if name not in known]:
+        raise SystemExit(f"{variable}: there is no {', '.join(unknown)}; choose from {', '.join(known)}")
+    return names
+
+
+def format_table(cases: list[Case]) -> list[str]:
+    """Return a heading and a line for each case."""
+    lines = [f"{'checks':<13}{'':<11}{'  '.join(title for title, _ in COLUMNS.values())}  key exchange"]
+    for case in cases:
+        cells = (
+            (format(case.figures[name], spec) if name in case.figures else "").rjust(len(title))
+            for name, (title, spec) in COLUMNS.items()
+        )
+        lines.append(f"{case.row:<13}{case.program:<11}{'  '.join(cells)}  {', '.join(sorted(case.groups))}".rstrip())
+    return lines
 
 
 def run() -> Result:
-    """CPU and memory for few checks and for many."""
-    figures = {f"{name}_{checks}": value for checks in CHECKS for name, value in measure(checks).items()}
-    lines = [f"{'checks':<8}{'':<12}{'% of a core':>12}{'MB':>8}"]
-    for checks in CHECKS:
-        for who in ("fivenines", "prometheus"):
-            if f"{who}_mb_{checks}" in figures:
-                core, memory = figures[f"{who}_core_percent_{checks}"], figures[f"{who}_mb_{checks}"]
-                lines.append(f"{checks:<8}{who:<12}{core:>12.1f}{memory:>8.0f}")
-    theirs = figures.get(f"prometheus_core_percent_{CHECKS[0]}")
+    """Measure the selected rows."""
+    rows, programs = selected("BENCH_ROWS", [*ROWS, *OTHER_ROWS]), selected("BENCH_PROGRAMS", list(PROGRAMS))
+    cases = [Case(row, program) for row in rows if row in ROWS for program in programs]
+    if together := [case for case in cases if ROWS[case.row][0] < ALONE_FROM_CHECKS]:
+        measure(together, TOGETHER_SECONDS)
+    for case in cases:
+        if case not in together:
+            measure([case], ALONE_SECONDS)
+    figures = {f"{case.program}_{name}_{case.row}": value for case in cases for name, value in case.figures.items()}
+    lines = format_table(cases) if cases else []
+    for row in filter(OTHER_ROWS.__contains__, rows):
+        result: Result = import_module(OTHER_ROWS[row]).run()
+        figures |= {f"{name}_{row}": value for name, value in result.figures.items()}
+        lines.append(f"{row:<24}{'  '.join(f'{name} {value:.4g}' for name, value in result.figures.items())}")
+    ours, theirs = (figures.get(f"{program}_core_percent_1000-http") for program in ("fivenines", "prometheus"))
     return Result(
         name="watching",
         figures=figures,
-        ratio=theirs / figures[f"fivenines_core_percent_{CHECKS[0]}"] if theirs else None,
-        against=f"CPU of Prometheus with blackbox_exporter, {CHECKS[0]} checks every {EVERY_SECONDS} s",
+        ratio=theirs / ours if ours and theirs else None,
+        against=f"CPU of Prometheus with blackbox_exporter, 1,000 http checks every {EVERY_SECONDS} s",
         table="\n".join(lines),
     )
