@@ -111,6 +111,8 @@ def split_rows(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence
 
 def condition(service: Service, now: float, zone: str) -> str:
     """Describe a service's state and since when it has held."""
+    if service.is_unprobed:
+        return f"{state(service).word} when last probed; nobody probes it now"
     if countdown := page_countdown(service):
         return wording.capital(countdown)
     if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):

@@ -105,9 +105,12 @@ def _plain(text: str) -> str:
 
 
 def _pending_lines(rows: list[dict[str, Any]]) -> list[Text]:
-    """Return a line for each service that is down and has not paged yet."""
-    countdowns = ((row["name"], page_countdown(_parse(row))) for row in rows)
-    return [_line(f"{'DOWN':<7}{name}: {_plain(text)}", "yellow") for name, text in countdowns if text]
+    """Return a line for each service that is down and has not paged yet, or that is no longer probed."""
+    countdowns = ((row["name"], page_countdown(_parse(row))) for row in rows if not row.get("is_unprobed"))
+    lines = [f"{'DOWN':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
+    if unprobed := [row["name"] for row in rows if row.get("is_unprobed")]:
+        lines.insert(0, f"{'STALE':<7}Nobody probes {locations.few(unprobed)} now; the state is the last one seen")
+    return [_line(text, "yellow") for text in lines]
 
 
 def _detail_lines(service: Service, time_zone: str) -> Iterator[Text]:

@@ -33,6 +33,7 @@ from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.observation import Vantage
 
 STATES = ("ok", "maintenance", "unknown", "degraded", "failing")
@@ -237,6 +238,7 @@ class ServiceBoard:
             "kind": "store" if name == self._store_name else "service",
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,
+            "is_unprobed": self._is_unprobed(number),
             "incidents": [
                 {key: getattr(incident, key) for key in _INCIDENT_FIELDS}
                 | {"title": title_of(incident, self._config.inventory)}
@@ -256,6 +258,13 @@ class ServiceBoard:
             "job": self._jobs[number]._asdict() if number in self._jobs else None,
             "job_only": service is not None and not service.is_measured,
         }
+
+    def _is_unprobed(self, number: int) -> bool:
+        """Return whether an incident of its checks keeps a service failing or degraded, though nobody probes it now."""
+        status = self._statuses.get(number)
+        if self.state[number] < DEGRADED or (status and status.has_recent_result and self._canaries_report):
+            return False
+        return any(is_check(name) for each in self._open_incidents(number) for name in each.blast_radius.operations)
 
     def _page_after(self, number: int) -> tuple[float | None, PageAfterReason | None]:
         """Return the wait before a page and its reason; neither if the service has no checks."""

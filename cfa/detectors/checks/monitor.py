@@ -134,6 +134,7 @@ class ServiceMonitor:
             last_result_at=last_result_at or None,
             page_after_seconds=seconds,
             page_after_reason=reason,
+            has_recent_result=is_known,
         )
 
     def _is_recent(self, check: str, result_at: float, now: float) -> bool:

@@ -10,7 +10,7 @@ class ServiceStatus(NamedTuple):
 
     ``pending`` means down, but not yet for ``page_after_seconds``; ``firing`` that its alert is open. ``unknown`` means
     that no result is recent enough. ``down_seconds`` is the downtime that counts towards the page, and ``since`` the
-    start of the failure.
+    start of the failure. An alert stays ``firing`` when its results stop; ``has_recent_result`` is then false.
     """
 
     state: Literal["healthy", "pending", "firing", "unknown"]
@@ -19,3 +19,4 @@ class ServiceStatus(NamedTuple):
     last_result_at: float | None
     page_after_seconds: float
     page_after_reason: PageAfterReason
+    has_recent_result: bool = True

@@ -77,6 +77,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     kind: str = "service"
     state: str = "unknown"
     since: float | None = None
+    is_unprobed: bool = False
     incidents: list[Incident] = []
     source: str | None = None
     objective: float | None = None

@@ -1,0 +1,53 @@
+"""`up` and `status` import only what they need, and `status` finds a running `up` without loading its file."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from fivenines.clients.running import find_running
+from fivenines.config import load
+from fivenines.embedded.in_process import PROGRAMS
+from fivenines.embedded.preflight import lock_state_dir
+from fivenines.embedded.resolved import save
+from fivenines.embedded.wiring import resolve_monitoring
+
+
+def imported_by(*modules):
+    code = f"import sys, fivenines.cli, {', '.join(modules)}; print(*sys.modules)"
+    return set(subprocess.check_output([sys.executable, "-c", code], cwd=Path(__file__).parents[2], text=True).split())
+
+
+def test_status_imports_neither_the_configuration_nor_a_server() -> None:
+    assert not imported_by("fivenines.commands.status") & {"pydantic", "yaml", "aiohttp", "numpy", "asyncio"}
+
+
+@pytest.mark.slow
+def test_up_imports_nothing_for_the_demo_the_history_or_pages_that_nobody_has_opened() -> None:
+    unwanted = {"cryptography", "pyarrow", "jinja2", "rich", "botocore", "fivenines.embedded.stack"}
+    assert not imported_by("fivenines.commands.up", *PROGRAMS) & unwanted
+
+
+@pytest.mark.parametrize("line", ["", "state_dir: data  # kept here", "state_dir: 'my data'"])
+def test_a_running_up_is_found_by_its_file_and_only_while_it_runs(tmp_path, monkeypatch, line) -> None:
+    monkeypatch.chdir(tmp_path)
+    text = f"{line}\nservices: {{shop: 'http://127.0.0.1:1/'}}\ncfa: {{port: 4711}}\n"
+    for name in ("fivenines.yaml", "other.yaml"):
+        Path(name).write_text(text)
+    config = load(None)
+    assert find_running(None) is None
+    with lock_state_dir(config.state_dir, "http://console"):
+        save(config.state_dir, config, resolve_monitoring(config, config.state_dir.resolve()))
+        assert find_running(None).url == "http://127.0.0.1:4711"
+        assert find_running(Path("other.yaml")) is None
+        Path("fivenines.yaml").write_text(f"{text}half: [edited")
+        assert find_running(tmp_path / "fivenines.yaml") is not None
+    assert find_running(None) is None
+
+    with subprocess.Popen(["true"]) as killed:
+        pass
+    for path in (config.state_dir / "lock", config.state_dir / "running.json"):
+        path.write_text(json.dumps(json.loads(path.read_text() or "{}") | {"pid": killed.pid}))
+    assert find_running(None) is None
