@@ -25,6 +25,7 @@ from benchmarks import (
     time_to_page,
     trends,
     watching,
+    weekly_report,
     wire_decode,
 )
 from benchmarks.figures import Result
@@ -54,6 +55,7 @@ BENCHMARKS: dict[str, Callable[[], Result]] = {
     "time-to-page": time_to_page.run,
     "trends": trends.run,
     "watching": watching.run,
+    "weekly-report": weekly_report.run,
 }
 
 

@@ -11,18 +11,19 @@ which is 0 until its counts are final. An exclusion is an operator's order to le
 import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import partial
+from functools import lru_cache, partial, reduce
 
 import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.reports.interval_counts import Mask, ScopeCounts
 from cfa.reports.model import source_name
-from cfa.reports.sla import ERRORS, PROCESSED, SlaCounts
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
-from fivenines_core.wire.totals import TotalKey, Totals
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 ScopeKey = tuple[str, str, str, str]
 """A tuple of vantage, scope kind, scope and level. The level is single attempts, or calls with their retries.
@@ -32,89 +33,70 @@ Services add ``service``, ``check`` and ``part`` (a component: all counts under 
 """
 
 
-class IntervalCounts:
-    """The request counts of one scope in one interval.
-
-    ``processed`` and ``errors`` follow the SLA's definitions, ``good`` and ``bad`` the customer view. ``unanswered`` is
-    the subset of ``bad`` that got no response: timeouts and unreachable servers.
-    """
-
-    __slots__ = ("bad", "errors", "excluded", "good", "processed", "unanswered")
-
-    def __init__(self) -> None:
-        self.processed = self.errors = self.good = self.bad = self.unanswered = self.excluded = 0
-
-    def add(self, counts: dict[Outcome, int]) -> None:
-        """Add one ledger row's counts by outcome."""
-        for outcome, count in counts.items():
-            self.processed += count if outcome in PROCESSED else 0
-            self.errors += count if outcome in ERRORS else 0
-            self.unanswered += count if outcome not in PROCESSED else 0
-            self.bad += count if outcome.is_bad else 0
-            self.excluded += count if outcome.is_excluded else 0
-            self.good += count if outcome is Outcome.SUCCESS else 0
-
-    @property
-    def sla_counts(self) -> SlaCounts:
-        """The counts that the SLA view uses."""
-        return SlaCounts(self.processed, self.errors)
-
-    @property
-    def attempted(self) -> int:
-        """The number of attempts, whatever their outcome."""
-        return self.good + self.bad + self.excluded
-
-
 class IntervalAggregator:
     """An accumulator of counts per scope and interval, fed in chunks through :meth:`add_totals`.
 
     Memory grows with scopes × intervals, not with rows. Rows from untrusted (``recused``) canary hosts and rows removed
     by an exclusion are counted separately and left out. Server counts are taken from routers only, because storage
-    nodes count the same requests again. Intervals are identified by their start time.
+    nodes count the same requests again. Arrays have an entry for each of ``starts``.
 
     * ``starts``, ``excluded``: the report's intervals, and those to leave out entirely.
     * ``scopes``: the main result, the counts by scope and interval.
-    * ``cells``: the operations that canaries probed, by (zone, endpoint) and interval.
+    * ``cells``: the intervals in which canaries probed, by (zone, endpoint) and operation.
     * ``operations``: all operations probed on each endpoint.
     * ``attempts``, ``unobserved``: by (zone, endpoint), the probes made, and the probes missed for each reason.
-    * ``versions``: the ledger version by (vantage, interval).
     * ``left_out``: by scope kind, the number of names that :meth:`select_worst_names` did not select.
     """
 
     def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
         self.starts = starts
-        self.excluded = excluded
-        self.scopes: dict[ScopeKey, dict[int, IntervalCounts]] = defaultdict(dict)
-        self.cells: dict[tuple[str, str], dict[int, set[str]]] = defaultdict(dict)
+        self.excluded: Mask = np.isin(starts, list(excluded))
+        no_intervals = partial(np.zeros, len(starts), np.bool_)
+        self.scopes: dict[ScopeKey, ScopeCounts] = defaultdict(partial(ScopeCounts, len(starts)))
+        self.cells: dict[tuple[str, str], dict[str, Mask]] = defaultdict(partial(defaultdict, no_intervals))
         self.operations: dict[str, set[str]] = defaultdict(set)
         self.attempts: Counter[tuple[str, str]] = Counter()
         self.unobserved: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
-        self.versions: dict[tuple[str, int], int] = {}
         self.rows_by_version: Counter[int] = Counter()
         self.rows = 0
         self.recused_rows = 0
         self.excluded_attempts: Counter[str] = Counter()
-        self.exclusion_starts: dict[ScopeKey, set[int]] = defaultdict(set)
+        self.exclusion_starts: dict[ScopeKey, Mask] = defaultdict(no_intervals)
         """The intervals that an exclusion removed entirely or in part, by scope."""
         self.left_out: dict[str, int] = {}
         self.latency: dict[TotalKey, Ints] = {}
         """Good responses by latency bucket, where latency was measured."""
         self._sums: dict[str, NamedSums] = defaultdict(NamedSums)
         self._excluded_sums: dict[str, NamedSums] = defaultdict(partial(NamedSums, excluded=True))
+        self._newest_versions: dict[str, Ints] = defaultdict(partial(np.zeros, len(starts), np.int64))
+        self._unsealed: dict[str, Mask] = defaultdict(no_intervals)
         self._digest = 0
 
     def add_totals(self, cells: Totals, tables: Totals) -> None:
         """Add two groupings of the same attempts: ``cells`` by zone and endpoint, and ``tables`` by table."""
+        cells, tables = (self._within_period(totals) for totals in (cells, tables))
         for kind, names in _names_by_kind(tables.keys).items():
             self._sums[kind].add(tables, names)
             self._excluded_sums[kind].add(tables, names)
-        outcomes = tuple(Outcome)
-        columns = np.concatenate([[cells.key, cells.start, cells.version], cells.counts]).T.tolist()
-        for key_index, start, version, *counts in columns:
-            if start in self.starts:
-                key = cells.keys[key_index]
-                by_outcome = {outcome: count for outcome, count in zip(outcomes, counts, strict=True) if count}
-                self._add_cell(key, start, version, by_outcome)
+        self.rows += len(cells.key)
+        self.rows_by_version.update(cells.version.tolist())
+        intervals = self._indexes_of(cells.start)
+        counted: dict[ScopeKey, list[Ints]] = defaultdict(list)
+        for number, rows in _rows_by_number(cells.key):
+            key, counts = cells.keys[number], cells.counts[:, rows]
+            self._digest += _sum_of_hashes(key, cells.start[rows], cells.version[rows], counts)
+            for scope in self._add_cell(key, intervals[rows], cells.version[rows], counts):
+                counted[scope].append(rows)
+        for scope, parts in counted.items():
+            rows = np.concatenate(parts)
+            self.scopes[scope].add(intervals[rows], cells.counts[:, rows])
+
+    def _within_period(self, totals: Totals) -> Totals:
+        is_inside = (totals.start >= self.starts.start) & (totals.start < self.starts.stop)
+        return totals if is_inside.all() else totals.take(is_inside)
+
+    def _indexes_of(self, starts: Ints) -> Ints:
+        return (starts - self.starts.start) // self.starts.step
 
     def add_latency(self, totals: Totals) -> None:
         """Add the latency histograms of good responses."""
@@ -124,47 +106,57 @@ class IntervalAggregator:
             if not (key.recused or key.excluded or key.level is Level.CONFIRM) and buckets.any():
                 self.latency[key] = self.latency.get(key, 0) + buckets
 
-    def _add_cell(self, key: TotalKey, start: int, version: int, counts: dict[Outcome, int]) -> None:
-        """Add one ledger row of the grouping by zone and endpoint."""
-        self._record_provenance([key, start, version, sorted(counts.items())], version)
+    def _add_cell(self, key: TotalKey, intervals: Ints, versions: Ints, counts: Ints) -> list[ScopeKey]:
+        """Record one key's rows of the grouping by zone and endpoint, and return the scopes in which they count."""
         if key.level is Level.CONFIRM:
-            return
+            return []
+        vantage = key.vantage.value
         if key.excluded:
-            self.excluded_attempts[source_name(key.vantage.value, key.level.value)] += sum(counts.values())
+            self.excluded_attempts[source_name(vantage, key.level.value)] += int(counts.sum())
         elif key.recused:
-            self.recused_rows += 1
+            self.recused_rows += len(intervals)
         if key.recused or key.at_node:
-            return
-        self._record_coverage(key, start, counts)
-        if not key.excluded:
-            self._count_cell(key, start, version, counts)
-            return
-        for kind, scope in _scopes_of(key):
-            self.exclusion_starts[key.vantage.value, kind, scope, key.level.value].add(start)
+            return []
+        self._record_coverage(key, intervals, counts)
+        scopes = [(vantage, kind, scope, key.level.value) for kind, scope in _scopes_of(key)]
+        if key.excluded:
+            for scope in scopes:
+                self.exclusion_starts[scope][intervals] = True
+            return []
+        np.maximum.at(self._newest_versions[vantage], intervals, versions)
+        self._unsealed[vantage][intervals[versions == 0]] = True
+        return scopes
 
     def select_worst_names(self, limit: int) -> None:
         """Add to ``scopes`` the ``limit`` services with the most failures, and likewise for components and tables."""
-        outcomes = tuple(Outcome)
         for kind, sums in self._sums.items():
             keys, name_count = sums.worst(limit)
             self.left_out[kind] = max(0, name_count - limit)
-            for (vantage, level, name), start, counts in sums.rows(keys):
-                if start in self.starts and level != Level.CONFIRM.value:
-                    by_start = self.scopes[vantage, kind, name, level]
-                    by_start.setdefault(start, IntervalCounts()).add(dict(zip(outcomes, counts, strict=True)))
+            for (vantage, level, name), starts, counts in sums.rows(keys):
+                if level != Level.CONFIRM.value:
+                    self.scopes[vantage, kind, name, level].add(self._indexes_of(starts), counts)
+            for (vantage, level, name), starts, _ in self._excluded_sums[kind].rows(keys):
+                self.exclusion_starts[vantage, kind, name, level][self._indexes_of(starts)] = True
 
-            for (vantage, level, name), start, _ in self._excluded_sums[kind].rows(keys):
-                self.exclusion_starts[vantage, kind, name, level].add(start)
+    def versions(self, vantage: str) -> Ints:
+        """Return the ledger's version of each interval, which is 0 until all of the vantage's counts are final."""
+        return np.where(self._unsealed[vantage], 0, self._newest_versions[vantage])
 
-    def excluded_starts(self) -> frozenset[int]:
-        """Return the start times of the intervals in which exclusions removed all of the region's counts."""
-        regions = [key for key in {**self.scopes, **self.exclusion_starts} if key[1] == "region"]
-        counted = {start for key in regions for start in self.scopes.get(key, {})}
-        return self.excluded | ({start for key in regions for start in self.exclusion_starts.get(key, ())} - counted)
+    def excluded_intervals(self) -> Mask:
+        """Return the intervals in which exclusions removed all of the region's counts."""
+        removed = self.any_of(mask for key, mask in self.exclusion_starts.items() if key[1] == "region")
+        counted = self.any_of(counts.has_data for key, counts in self.scopes.items() if key[1] == "region")
+        return self.excluded | (removed & ~counted)
 
-    def excluded_starts_of(self, key: ScopeKey) -> frozenset[int]:
-        """Return the start times of the intervals in which exclusions removed all of one scope's counts."""
-        return self.excluded | (self.exclusion_starts.get(key, set()) - self.scopes.get(key, {}).keys())
+    def excluded_intervals_of(self, key: ScopeKey) -> Mask:
+        """Return the intervals in which exclusions removed all of one scope's counts."""
+        if key not in self.exclusion_starts:
+            return self.excluded
+        return self.excluded | (self.exclusion_starts[key] & ~self.scopes[key].has_data)
+
+    def any_of(self, masks: Iterable[Mask]) -> Mask:
+        """Return the intervals that any of the masks marks."""
+        return reduce(np.logical_or, masks, np.zeros(len(self.starts), dtype=np.bool_))
 
     def add_unobserved(self, rows: Iterable[UnobservedRow]) -> None:
         """Add the planned probes that were not sent or whose results were untrusted."""
@@ -172,34 +164,44 @@ class IntervalAggregator:
             if row.start in self.starts:
                 self.unobserved[row.zone, row.endpoint][row.reason] += row.count
 
-    def _record_provenance(self, content: list[object], version: int) -> None:
-        self.rows += 1
-        self.rows_by_version[version] += 1
-        digest = hashlib.sha256(msgspec.json.encode(content)).digest()
-        self._digest = (self._digest + int.from_bytes(digest)) % 2**256
-
     @property
     def digest(self) -> str:
         """The sum of the rows' SHA-256 hashes, which does not depend on the order of the rows."""
-        return f"{self._digest:064x}"
+        return f"{self._digest % 2**256:064x}"
 
-    def _count_cell(self, key: TotalKey, start: int, version: int, counts: dict[Outcome, int]) -> None:
-        vantage = key.vantage.value
-        for kind, scope in _scopes_of(key):
-            self.scopes[vantage, kind, scope, key.level.value].setdefault(start, IntervalCounts()).add(counts)
-        previous_version = self.versions.get((vantage, start), version)
-        self.versions[vantage, start] = max(previous_version, version) if previous_version and version else 0
-
-    def _record_coverage(self, key: TotalKey, start: int, counts: dict[Outcome, int]) -> None:
+    def _record_coverage(self, key: TotalKey, intervals: Ints, counts: Ints) -> None:
         """Record canary attempts for the coverage table, even if an exclusion removed their results."""
-        attempts = sum(counts.values())
+        attempts = counts.sum(axis=0)
         is_attempt = key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT
-        if is_attempt and key.endpoint is not None and attempts:
+        if is_attempt and key.endpoint is not None and attempts.any():
             zone_and_endpoint = (key.zone or "", key.endpoint)
-            operation = key.operation.value
-            self.operations[key.endpoint].add(operation)
-            self.cells[zone_and_endpoint].setdefault(start, set()).add(operation)
-            self.attempts[zone_and_endpoint] += attempts
+            self.operations[key.endpoint].add(key.operation.value)
+            self.cells[zone_and_endpoint][key.operation.value][intervals[attempts > 0]] = True
+            self.attempts[zone_and_endpoint] += int(attempts.sum())
+
+
+def _rows_by_number(numbers: NDArray[np.integer]) -> Iterator[tuple[int, Ints]]:
+    """Yield each distinct number, and the indexes at which it occurs."""
+    order = np.argsort(numbers, kind="stable")
+    firsts = np.flatnonzero(np.diff(numbers[order], prepend=-1))
+    return zip(numbers[order[firsts]].tolist(), np.split(order, firsts)[1:], strict=True)
+
+
+def _sum_of_hashes(key: TotalKey, starts: Ints, versions: Ints, counts: Ints) -> int:
+    """Sum the SHA-256 hashes of the JSON ``[key, start, version, [[outcome, count], …]]`` of each of a key's rows."""
+    head = b"[%b," % msgspec.json.encode(key)
+    tails = map(_encode_tail, zip(versions.tolist(), *counts.tolist(), strict=True))
+    return sum(
+        int.from_bytes(hashlib.sha256(b"%b%d%b" % (head, start, tail)).digest())
+        for start, tail in zip(starts.tolist(), tails, strict=True)
+    )
+
+
+@lru_cache(maxsize=4096)  # most rows of a check are alike
+def _encode_tail(version_and_counts: tuple[int, ...]) -> bytes:
+    version, *counts = version_and_counts
+    pairs = sorted((outcome, count) for outcome, count in zip(OUTCOMES, counts, strict=True) if count)
+    return b",%d,%b]" % (version, msgspec.json.encode(pairs))
 
 
 def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
@@ -211,7 +213,6 @@ def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
         yield "check" if key.operation is OperationClass.CHECK else "endpoint", key.endpoint
 
 
-Ints = NDArray[np.int64]
 NameKey = tuple[str, str, str]
 """A tuple of vantage, level and name."""
 
@@ -239,7 +240,7 @@ class NamedSums:
     def __init__(self, *, excluded: bool = False) -> None:
         self._excluded = excluded
         self._indexes: dict[NameKey, int] = {}
-        self._chunks: list[tuple[NDArray[np.int32], Ints, NDArray[np.int32 | np.int64]]] = []
+        self._chunks: list[tuple[NDArray[np.int32], Ints, NDArray[np.integer]]] = []
 
     def add(self, totals: Totals, names: Sequence[str | None]) -> None:
         """Add per-table sums, each key under its entry in ``names``. Keys whose name is None are skipped."""
@@ -254,7 +255,7 @@ class NamedSums:
         number, start = number[order], totals.start[order]
         firsts = np.flatnonzero(np.diff(number, prepend=-1) | np.diff(start, prepend=-1))
         sums = np.add.reduceat(totals.counts[:, order], firsts, axis=1)
-        narrow = np.int32 if sums.max() < 2**31 else np.int64
+        narrow = np.min_scalar_type(-sums.max() - 1)
         self._chunks.append((number[firsts].astype(np.int32), start[firsts], sums.astype(narrow)))
 
     def _index_of(self, key: TotalKey, name: str | None) -> int:
@@ -276,13 +277,10 @@ class NamedSums:
         shown = set(sorted(by_name, key=lambda name: (-by_name[name], name))[:limit])
         return [key for key in self._indexes if key[2] in shown], len(by_name)
 
-    def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, int, list[int]]]:
-        """Yield the key, interval start and count per outcome of each row of these keys."""
+    def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, Ints, NDArray[np.integer]]]:
+        """Yield these keys with the interval starts and the counts by outcome of their rows, a chunk at a time."""
         by_number = {self._indexes[key]: key for key in keys if key in self._indexes}
-        wanted = np.zeros(len(self._indexes), dtype=np.bool_)
-        wanted[list(by_number)] = True
-        for number, start, counts in self._chunks:
-            chosen = wanted[number]
-            table = np.concatenate([[number[chosen]], [start[chosen]], counts[:, chosen]])
-            for key_index, interval_start, *outcomes in table.T.tolist():
-                yield by_number[key_index], interval_start, outcomes
+        for numbers, starts, counts in self._chunks:
+            chosen = np.flatnonzero(np.isin(numbers, list(by_number)))
+            for number, rows in _rows_by_number(numbers[chosen]):
+                yield by_number[number], starts[chosen[rows]], counts[:, chosen[rows]]

@@ -9,7 +9,7 @@ customers or servers). Each is computed with several formulas, or "views"; see :
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
-from itertools import pairwise
+from itertools import compress, pairwise
 from typing import Self
 
 import numpy as np
@@ -17,7 +17,7 @@ import numpy as np
 from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
 from cfa.reports.accounting import accounting_notes
-from cfa.reports.aggregate import IntervalAggregator, IntervalCounts, ScopeKey
+from cfa.reports.aggregate import IntervalAggregator, ScopeKey
 from cfa.reports.incidents import ReportedIncident
 from cfa.reports.latency import latency_lines
 from cfa.reports.model import AvailabilityFigure, CoverageLine, Provenance, Report, View
@@ -138,7 +138,7 @@ def assemble_report(
         provisional=until < period.end or aggregator.rows_by_version[0] > 0,
         objective=terms.objective,
         intervals=len(aggregator.starts),
-        excluded_intervals=len(aggregator.excluded_starts().intersection(aggregator.starts)),
+        excluded_intervals=int(aggregator.excluded_intervals().sum()),
         figures=tuple(_availability_figures(terms, aggregator)),
         timeline=lines,
         worst=worst_intervals(lines),
@@ -172,7 +172,8 @@ def _services_of(aggregator: IntervalAggregator) -> set[str | None]:
 
 def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tuple[tuple[int, int], ...]:
     """Return the stretches without data from any source that are too long to lie between two probes."""
-    watched = sorted({start for by_start in aggregator.scopes.values() for start in by_start})
+    has_data = aggregator.any_of(counts.has_data for counts in aggregator.scopes.values())
+    watched = list(compress(aggregator.starts, has_data))
     intervals = [check.interval_seconds for service in inventory.services.values() for check in service.checks.values()]
     min_seconds = max(MIN_OFF_SECONDS, 3 * min(intervals, default=0.0))
     edges = (
@@ -206,12 +207,8 @@ def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
 
 
 def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
-    by_start = aggregator.scopes[key]
-    measured = compute_uptime(
-        {start: counts.sla_counts for start, counts in by_start.items()},
-        aggregator.starts,
-        aggregator.excluded_starts_of(key),
-    )
+    counts = aggregator.scopes[key].by_interval()
+    measured = compute_uptime(counts.processed, counts.errors, aggregator.excluded_intervals_of(key))
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
     sla_verdict: Verdict = "unobserved" if not measured.requests else "ok" if measured.ratio >= target else "breach"
@@ -246,11 +243,12 @@ def _sla_note(empty: int, *, sla_requested: bool) -> str:
 def _count_based_figure(
     key: ScopeKey, aggregator: IntervalAggregator, objective: float, view: View
 ) -> AvailabilityFigure:
-    rows = [counts for start, counts in aggregator.scopes[key].items() if start not in aggregator.excluded]
-    bad = sum(counts.bad - (counts.unanswered if view == "requests" else 0) for counts in rows)
-    measured = request_availability(sum(counts.good for counts in rows), bad)
+    counts = aggregator.scopes[key].by_interval()
+    rows = np.flatnonzero(counts.has_data & ~aggregator.excluded)
+    bad = (counts.bad - counts.unanswered if view == "requests" else counts.bad)[rows]
+    measured = request_availability(int(counts.good[rows].sum()), int(bad.sum()))
     scope_verdict = verdict(measured, objective)
-    intervals = len(aggregator.starts) - len(aggregator.excluded_starts_of(key).intersection(aggregator.starts))
+    intervals = int((~aggregator.excluded_intervals_of(key)).sum())
     return AvailabilityFigure(
         vantage=key[0],
         level=key[3],
@@ -259,7 +257,7 @@ def _count_based_figure(
         view=view,
         n=measured.good + measured.bad,
         bad=measured.bad,
-        excluded=sum(counts.excluded for counts in rows),
+        excluded=int(counts.excluded[rows].sum()),
         ratio=measured.ratio,
         low=measured.low,
         high=measured.high,
@@ -267,17 +265,13 @@ def _count_based_figure(
         verdict=scope_verdict,
         intervals=intervals,
         empty_intervals=intervals - len(rows),
-        failing_intervals=sum(_is_failing(counts, view) for counts in rows),
+        failing_intervals=int((bad > 0).sum()),
         note=_insufficient_evidence_note(measured.good + measured.bad, objective)
         if scope_verdict == "not_enough_evidence"
         else "",
         coverage=_fraction(len(rows), intervals),
         of_service=key[1] in SERVICE_KINDS,
     )
-
-
-def _is_failing(counts: IntervalCounts, view: View) -> bool:
-    return counts.bad > (counts.unanswered if view == "requests" else 0)
 
 
 def _insufficient_evidence_note(n: int, objective: float) -> str:
@@ -297,7 +291,8 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
     """Yield, for each zone and endpoint, how much of the period canaries probed it."""
     for zone_and_endpoint in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
         probed = aggregator.cells.get(zone_and_endpoint, {})
-        observed = sum(operations >= aggregator.operations[zone_and_endpoint[1]] for operations in probed.values())
+        has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[zone_and_endpoint[1]]
+        observed = int(np.logical_and.reduce(list(probed.values())).sum()) if has_all_operations else 0
         reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
         is_customers = not probed and bool(reasons) and reasons.keys() <= CUSTOMERS_REASONS
         yield CoverageLine(
@@ -314,8 +309,8 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
 
 def _count_unwatched_intervals(aggregator: IntervalAggregator) -> int:
     """Count the intervals in which no canary sent any probe."""
-    watched_starts = {start for by_start in aggregator.cells.values() for start in by_start}
-    return len(aggregator.starts) - len(watched_starts)
+    watched = aggregator.any_of(mask for probed in aggregator.cells.values() for mask in probed.values())
+    return int((~watched).sum())
 
 
 def _build_provenance(aggregator: IntervalAggregator) -> Provenance:

@@ -1,4 +1,4 @@
-"""Read a period's request counts, one day at a time, and compute its availability report (shell).
+"""Read a period's request counts, at most a day at a time, and compute its availability report (shell).
 
 The counts come from the ledger, the collector's database of five-minute sums. The ledger offers several kinds of sums:
 ``cells`` groups requests by zone and endpoint, ``tables`` groups them by table, and ``latency`` holds histograms.
@@ -22,11 +22,15 @@ from cfa.reports.period import Period
 from cfa.reports.summary import ReportBins
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.totals import Totals, merge_totals
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 
-CHUNK_SECONDS = 86400
+DAY_SECONDS = 86400
+CHUNK_BYTES = 24_000_000
+"""The size of the sums that one read should return. They are copied a few times, here and in the collector."""
 READ_AHEAD = 1
 """The days that are being read while one is summed."""
 
@@ -80,7 +84,8 @@ async def compute_report(
     """
     aggregator, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
     bins = ReportBins(period, aggregator.starts.stop)
-    for start, end in _split_at_midnight(period.start, aggregator.starts.stop):
+    chunk_seconds = _chunk_seconds(config.inventory, "locations")
+    for start, end in _split(period.start, aggregator.starts.stop, chunk_seconds):
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
         aggregator.add_totals(cells, tables)
         aggregator.add_unobserved(await ledger.unobserved(start, end))
@@ -90,7 +95,7 @@ async def compute_report(
             aggregator.add_latency(latency)
             bins.add(latency)
     if aggregator.rows:
-        await _read_earlier_weeks(ledger, bins)
+        await _read_earlier_weeks(ledger, bins, config.inventory)
     if counters is not None:
         bins.period_totals.add(counters)
     report = assemble_report(ReportTerms.of(config), aggregator, bins, incidents, now=now)
@@ -116,21 +121,24 @@ def incidents_needed_from(period: Period, now: float) -> int:
     return TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone).since
 
 
-async def _read_earlier_weeks(ledger: ReportSource, bins: ReportBins) -> None:
+async def _read_earlier_weeks(ledger: ReportSource, bins: ReportBins, inventory: Inventory) -> None:
     """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
     has_services, end = bins.has_services, bins.period.start
-    async for cells in read_days(ledger, "cells", bins.since if has_services else bins.trends.since, end):
+    since = bins.since if has_services else bins.trends.since
+    async for cells in read_days(ledger, "cells", since, end, _chunk_seconds(inventory, "cells")):
         bins.recent.add(cells)
         if not has_services:
             bins.trends.add(cells)
     if has_services:
-        async for tables in read_days(ledger, "tables", bins.trends.since, end):
+        async for tables in read_days(ledger, "tables", bins.trends.since, end, _chunk_seconds(inventory, "tables")):
             bins.add(tables)
 
 
-async def read_days(ledger: ReportSource, kind: str, start: int, end: int) -> AsyncIterator[Totals]:
-    """Yield the ledger's sums of ``[start, end)``, one UTC day at a time."""
-    days, reads = _split_at_midnight(start, end), deque[asyncio.Task[Totals]]()
+async def read_days(
+    ledger: ReportSource, kind: str, start: int, end: int, chunk_seconds: int = DAY_SECONDS
+) -> AsyncIterator[Totals]:
+    """Yield the ledger's sums of ``[start, end)``, one UTC day or one part of it at a time."""
+    days, reads = _split(start, end, chunk_seconds), deque[asyncio.Task[Totals]]()
     try:
         for number in range(len(days)):
             for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
@@ -142,7 +150,15 @@ async def read_days(ledger: ReportSource, kind: str, start: int, end: int) -> As
         await asyncio.gather(*reads, return_exceptions=True)
 
 
-def _split_at_midnight(start: int, end: int) -> list[tuple[int, int]]:
-    """Split ``[start, end)`` at midnight UTC, where the history files are split too."""
-    midnights = range(start - start % CHUNK_SECONDS + CHUNK_SECONDS, end, CHUNK_SECONDS)
-    return list(pairwise((start, *midnights, end))) if start < end else []
+def _chunk_seconds(inventory: Inventory, kind: str) -> int:
+    """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
+    checks = [check for service in inventory.services.values() for check in service.checks.values()]
+    keys = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
+    hour_bytes = keys * (3600 // INTERVAL_SECONDS) * (3 + len(KINDS[kind])) * 8
+    return 3600 * next((hours for hours in (24, 12, 8, 6, 4, 3, 2) if hours * hour_bytes <= CHUNK_BYTES), 1)
+
+
+def _split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
+    """Split ``[start, end)`` at the multiples of ``seconds``. These include midnight UTC, where history files end."""
+    edges = range(start - start % seconds + seconds, end, seconds)
+    return list(pairwise((start, *edges, end))) if start < end else []

@@ -1,14 +1,17 @@
-"""Find finished reports on disk (shell).
+"""Find finished reports on disk, and delete old ones (shell).
 
 An edition is one period's report: a folder with the report's files, the mail bodies and ``edition.json``, which
 describes them.
 """
 
+import shutil
 from pathlib import Path
 
 import msgspec
 
 DESCRIPTION_FILE, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
+KEPT_WEEKS = 57
+"""As many as the 400 days for which the counts and incidents are kept."""
 
 
 class Edition(msgspec.Struct, frozen=True, kw_only=True):
@@ -32,6 +35,12 @@ def read_edition(folder: Path) -> Edition | None:
 def list_editions(root: Path) -> list[Edition]:
     """Return all complete editions under ``root``, newest first."""
     return [edition for folder in sorted(root.glob("*"), reverse=True) if (edition := read_edition(folder))]
+
+
+def delete_old_editions(root: Path) -> None:
+    """Delete all but the newest :data:`KEPT_WEEKS` folders of weeks, complete or not."""
+    for folder in sorted(root.glob("[0-9][0-9][0-9][0-9]-W[0-9][0-9]"))[:-KEPT_WEEKS]:
+        shutil.rmtree(folder, ignore_errors=True)
 
 
 def media_type(name: str) -> str:

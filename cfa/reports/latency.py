@@ -8,12 +8,11 @@ from collections.abc import Iterable, Mapping
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.reports.aggregate import Ints
 from cfa.reports.model import LatencyLine
 from cfa.reports.sla import request_availability, verdict
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.latency_limit import buckets_within
-from fivenines_core.wire.totals import TotalKey
+from fivenines_core.wire.totals import Ints, TotalKey
 
 
 def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowObjective]) -> Iterable[LatencyLine]:

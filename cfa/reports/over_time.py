@@ -6,6 +6,8 @@ attempts, or calls with their retries).
 
 from collections.abc import Iterable
 
+import numpy as np
+
 from cfa.reports.aggregate import IntervalAggregator
 from cfa.reports.model import DayLine, IntervalLine
 from cfa.reports.period import Period
@@ -16,15 +18,15 @@ WORST_INTERVALS = 12
 def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayLine]:
     """Yield the daily availability of the region and of each service, counting timeouts and the like as failures."""
     started_days = [day for day in period.days() if day.start < aggregator.starts.stop]
-    for key, by_start in sorted(aggregator.scopes.items()):
+    starts = np.array(aggregator.starts)
+    for key in sorted(aggregator.scopes):
         vantage, kind, scope, level = key
         if kind not in ("region", "service"):
             continue
-        excluded = aggregator.excluded_starts_of(key)
+        counts, is_counted = aggregator.scopes[key].by_interval(), ~aggregator.excluded_intervals_of(key)
         for day in started_days:
-            counted = [start for start in day.starts_until(aggregator.starts.stop) if start not in excluded]
-            rows = [by_start[start] for start in counted if start in by_start]
-            good, bad = sum(counts.good for counts in rows), sum(counts.bad for counts in rows)
+            counted = np.flatnonzero(is_counted & (starts >= day.start) & (starts < day.end))
+            good, bad = int(counts.good[counted].sum()), int(counts.bad[counted].sum())
             yield DayLine(
                 vantage=vantage,
                 level=level,
@@ -34,27 +36,28 @@ def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayL
                 good=good,
                 bad=bad,
                 ratio=good / (good + bad) if good + bad else None,
-                coverage=len(rows) / len(counted) if counted else 0.0,
+                coverage=int(counts.has_data[counted].sum()) / len(counted) if len(counted) else 0.0,
             )
 
 
 def interval_lines(aggregator: IntervalAggregator) -> Iterable[IntervalLine]:
     """Yield the region's counts for each interval and source."""
-    for (vantage, kind, _, level), by_start in sorted(aggregator.scopes.items()):
-        if kind != "region":
-            continue
-        for start, counts in sorted(by_start.items()):
+    for key in sorted(key for key in aggregator.scopes if key[1] == "region"):
+        vantage, _, _, level = key
+        counts, versions = aggregator.scopes[key].by_interval(), aggregator.versions(vantage)
+        for index in np.flatnonzero(counts.has_data).tolist():
+            good, bad, excluded = int(counts.good[index]), int(counts.bad[index]), int(counts.excluded[index])
             yield IntervalLine(
                 vantage=vantage,
                 level=level,
-                start=start,
-                processed=counts.processed,
-                errors=counts.errors,
-                attempted=counts.attempted,
-                good=counts.good,
-                bad=counts.bad,
-                excluded=counts.excluded,
-                version=aggregator.versions[vantage, start],
+                start=aggregator.starts[index],
+                processed=int(counts.processed[index]),
+                errors=int(counts.errors[index]),
+                attempted=good + bad + excluded,
+                good=good,
+                bad=bad,
+                excluded=excluded,
+                version=int(versions[index]),
             )
 
 

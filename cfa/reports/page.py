@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import jinja2
+import numpy as np
 
 from cfa.reports import layout, trend_wording, wording
 from cfa.reports.heartbeats import job_lines
@@ -91,4 +92,6 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
 
 def _render_source_strip(report: Report, source: str) -> str:
     counts = {line.start: (line.good, line.bad) for line in report.timeline if line.source == source}
-    return strip(merge_runs(counts, report.span.starts_until(report.until)), report.span)
+    starts = report.span.starts_until(report.until)
+    good, bad = np.array([counts.get(start, (0, 0)) for start in starts], dtype=np.int64).reshape(-1, 2).T
+    return strip(merge_runs(starts, good, bad), report.span)

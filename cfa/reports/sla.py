@@ -12,10 +12,14 @@ from fractions import Fraction
 from math import ceil, log
 from typing import Literal
 
+import numpy as np
+from numpy.typing import NDArray
+
 from cfa.statistics.beta import beta_cdf
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.totals import Ints
 
 Verdict = Literal["ok", "breach", "not_enough_evidence", "unobserved"]
 Agreement = Literal["standard", "global"]
@@ -86,22 +90,18 @@ def count_for_sla(counts: Mapping[Outcome, int]) -> SlaCounts:
     )
 
 
-def compute_uptime(
-    counts_by_start: Mapping[int, SlaCounts], starts: range, excluded: frozenset[int] = frozenset()
-) -> Uptime:
-    """Compute the uptime over the intervals that begin at ``starts``. An interval without counts had no requests."""
-    counted = [start for start in starts if start not in excluded]
-    with_requests = [
-        counts_by_start[start] for start in counted if start in counts_by_start and counts_by_start[start].requests
-    ]
+def compute_uptime(requests: Ints, errors: Ints, is_excluded: NDArray[np.bool_]) -> Uptime:
+    """Compute the uptime from the processed requests and the errors of each interval."""
+    requests, errors = requests[~is_excluded], errors[~is_excluded]
+    failing = np.flatnonzero(errors)
     return Uptime(
-        intervals=len(counted),
-        empty=len(counted) - len(with_requests),
-        failing=sum(counts.errors > 0 for counts in with_requests),
-        excluded=len(starts) - len(counted),
-        requests=sum(counts.requests for counts in with_requests),
-        errors=sum(counts.errors for counts in with_requests),
-        lost=_sum_error_ratios(with_requests),
+        intervals=len(requests),
+        empty=int((requests == 0).sum()),
+        failing=len(failing),
+        excluded=int(is_excluded.sum()),
+        requests=int(requests.sum()),
+        errors=int(errors.sum()),
+        lost=_sum_error_ratios(map(SlaCounts, requests[failing].tolist(), errors[failing].tolist())),
     )
 
 
@@ -109,8 +109,7 @@ def _sum_error_ratios(intervals: Iterable[SlaCounts]) -> Fraction:
     """Return Σ errors/requests exactly. Summing by denominator, then pairwise, with one final reduction is fast."""
     errors: Counter[int] = Counter()
     for counts in intervals:
-        if counts.errors:
-            errors[counts.requests] += counts.errors
+        errors[counts.requests] += counts.errors
     terms = [(count, requests) for requests, count in errors.items()]
     while len(terms) > 1:
         pairs = zip(terms[::2], terms[1::2], strict=False)

@@ -1,10 +1,14 @@
 """Draw a period's five-minute intervals as an inline SVG strip chart, one row per day, coloured by failures (pure)."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import groupby
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
+import numpy as np
+
+from cfa.reports.interval_counts import Mask
 from cfa.reports.model import IntervalRun
 from cfa.reports.period import Period
+from fivenines_core.wire.totals import Ints
 
 SHADES = {
     "good": ("#62b98a", "no failure"),
@@ -27,16 +31,20 @@ def shade(good: int, bad: int) -> str:
     return next((name for bound, name in steps if bad / (good + bad) <= bound), "dark")
 
 
-def merge_runs(
-    counts: Mapping[int, tuple[int, int]], starts: range, excluded: Collection[int] = ()
-) -> tuple[IntervalRun, ...]:
-    """Merge consecutive intervals of the same shade into runs. ``counts`` maps an interval's start to (good, bad)."""
-    merged = []
-    for name, group in groupby(starts, lambda at: "excluded" if at in excluded else shade(*counts.get(at, (0, 0)))):
-        run_starts = list(group)
-        good, bad = map(sum, zip(*(counts.get(at, (0, 0)) for at in run_starts), strict=True))
-        merged.append(IntervalRun(run_starts[0], run_starts[-1] + starts.step, name, good + bad, bad))
-    return tuple(merged)
+def merge_runs(starts: range, good: Ints, bad: Ints, is_excluded: Mask | None = None) -> tuple[IntervalRun, ...]:
+    """Merge consecutive intervals of the same shade into runs. The arrays have an entry for each of ``starts``."""
+    names = np.array(["none", "good"], dtype=object)[np.sign(good)]
+    for index in np.flatnonzero(bad).tolist():
+        names[index] = shade(int(good[index]), int(bad[index]))
+    if is_excluded is not None:
+        names[is_excluded] = "excluded"
+    edges = [0, *(np.flatnonzero(names[1:] != names[:-1]) + 1).tolist(), len(starts)] if starts else []
+    runs = []
+    for first, end in pairwise(edges):
+        failed = int(bad[first:end].sum())
+        total = int(good[first:end].sum()) + failed
+        runs.append(IntervalRun(starts[first], starts[end - 1] + starts.step, names[first], total, failed))
+    return tuple(runs)
 
 
 def strip(all_runs: Sequence[IntervalRun], period: Period, day_labels: Sequence[str] = ()) -> str:

@@ -11,7 +11,7 @@ import numpy as np
 
 from cfa.api.services.budget import full_budget_remaining
 from cfa.config.slow import SlowObjective
-from cfa.reports.aggregate import IntervalAggregator, Ints, ScopeKey
+from cfa.reports.aggregate import IntervalAggregator, ScopeKey
 from cfa.reports.counting import bad_outcomes, is_counted
 from cfa.reports.locations import LocationSums
 from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
@@ -27,7 +27,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
-from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.totals import Ints, Totals
 
 BUDGET_SECONDS = 30 * 86400
 WEEKS = 4
@@ -158,7 +158,7 @@ def build_summaries(
         month, allowed = bins.recent.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
-        counts = {start: (interval.good, interval.bad) for start, interval in aggregator.scopes[key].items()}
+        counts = aggregator.scopes[key].by_interval()
         budget = budgets.get(scope) if (key[0], kind, key[3]) == ("canary", "service", "attempt") else None
         bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
         yield ScopeSummary(
@@ -169,7 +169,7 @@ def build_summaries(
             budget_left=budget_remaining(*month, allowed) if allowed else None,
             full_budget_left=full_budget_remaining(month[1], budget) if budget else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
-            runs=merge_runs(counts, aggregator.starts, aggregator.excluded_starts_of(key)),
+            runs=merge_runs(aggregator.starts, counts.good, counts.bad, aggregator.excluded_intervals_of(key)),
             slowest_hour=bins.hours.edges[slowest] if hours.any() else None,
             slowest_p99_ms=_p99_ms(hours[slowest], bounds),
             p99_ms=_p99_ms(hours.sum(axis=0), bounds),

@@ -13,7 +13,7 @@ from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
 from cfa.engine.state.database import StateStore
 from cfa.reports.compute import incidents_needed_from
-from cfa.reports.edition import Edition, read_edition
+from cfa.reports.edition import Edition, delete_old_editions, read_edition
 from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.period import Period
 from cfa.reports.receivers import deliver, list_receivers
@@ -82,6 +82,7 @@ class WeeklyReports:
             await run_in_child("publish", self._config, week, incidents, self._clock(), folder)
             if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")
+            await asyncio.to_thread(delete_old_editions, self._config.reports_dir)
         return edition
 
     async def _send(self, week: Period, edition: Edition, to: Receiver, names: list[str]) -> dict[str, str]:

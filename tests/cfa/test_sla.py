@@ -3,6 +3,7 @@
 from fractions import Fraction
 from math import fsum
 
+import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -24,6 +25,12 @@ NOVEMBER = Period.parse("2026-11")
 DAYS_30 = range(NOVEMBER.start, NOVEMBER.end, 300)
 
 
+def uptime(counts_by_start, starts, excluded=frozenset()):
+    counts = [counts_by_start.get(start, SlaCounts(0, 0)) for start in starts]
+    requests, errors = np.array([(one.requests, one.errors) for one in counts], dtype=np.int64).reshape(-1, 2).T
+    return compute_uptime(requests, errors, np.isin(starts, list(excluded)))
+
+
 def outage(intervals: int, requests: int = 300, errors: int | None = None) -> dict[int, SlaCounts]:
     """So many failing intervals, the others healthy."""
     tallies = {start: SlaCounts(requests, 0) for start in DAYS_30}
@@ -34,13 +41,13 @@ def outage(intervals: int, requests: int = 300, errors: int | None = None) -> di
 
 def test_an_idle_month_is_available() -> None:
     """Case 1: no request in the whole month is 100 %."""
-    seen = compute_uptime({}, DAYS_30)
+    seen = uptime({}, DAYS_30)
     assert (float(seen.ratio), seen.intervals, seen.empty) == (1.0, 8640, 8640)
 
 
 def test_one_failed_request_in_an_idle_interval_breaks_four_nines() -> None:
     """Case 2: one request, one error: 1 − 1/8640 = 99.98843 %, and that earns a credit of 10 %."""
-    seen = compute_uptime({DAYS_30[5]: SlaCounts(1, 1)}, DAYS_30)
+    seen = uptime({DAYS_30[5]: SlaCounts(1, 1)}, DAYS_30)
     assert seen.ratio == 1 - Fraction(1, 8640)
     assert f"{float(seen.ratio) * 100:.5f}" == "99.98843"
     assert credit_percent(seen.ratio, "standard") == 10
@@ -49,16 +56,16 @@ def test_one_failed_request_in_an_idle_interval_breaks_four_nines() -> None:
 def test_five_nines_allow_twenty_five_failures_at_one_probe_a_second() -> None:
     """Case 3: one failure of 300 costs 1/300 interval; 25 of them are within 99.999 % of 30 days, 26 are not."""
     within, beyond = outage(25, errors=1), outage(26, errors=1)
-    assert compute_uptime(within, DAYS_30).lost == Fraction(25, 300)
-    assert compute_uptime(within, DAYS_30).ratio >= OBJECTIVES["global"]
-    assert compute_uptime(beyond, DAYS_30).ratio < OBJECTIVES["global"]
+    assert uptime(within, DAYS_30).lost == Fraction(25, 300)
+    assert uptime(within, DAYS_30).ratio >= OBJECTIVES["global"]
+    assert uptime(beyond, DAYS_30).ratio < OBJECTIVES["global"]
 
 
 @pytest.mark.parametrize("requests", [3, 300, 1_000_000])
 def test_half_an_hour_of_outage_costs_the_same_at_any_load(requests: int) -> None:
     """Case 4: 99.93056 % regardless of load, while the count depends on it."""
     tallies = outage(0) | dict.fromkeys(list(DAYS_30)[:6], SlaCounts(requests, requests))
-    assert f"{float(compute_uptime(tallies, DAYS_30).ratio) * 100:.5f}" == "99.93056"
+    assert f"{float(uptime(tallies, DAYS_30).ratio) * 100:.5f}" == "99.93056"
 
 
 def test_counted_availability_of_the_same_outage_depends_on_the_load() -> None:
@@ -78,14 +85,14 @@ def test_what_has_no_status_is_neither_processed_nor_an_error() -> None:
     """Case 6: by the letter, an interval of nothing but timeouts and DNS failures has no requests."""
     counts = {Outcome.TIMEOUT: 40, Outcome.UNREACHABLE: 60}
     assert count_for_sla(counts) == SlaCounts(0, 0)
-    assert compute_uptime({DAYS_30[0]: count_for_sla(counts)}, DAYS_30).ratio == 1
+    assert uptime({DAYS_30[0]: count_for_sla(counts)}, DAYS_30).ratio == 1
 
 
 def test_the_region_is_not_the_mean_of_its_tables() -> None:
     """Case 8: a small table's total outage is weighed by its requests within the interval."""
     busy, small = SlaCounts(900, 0), SlaCounts(100, 100)
     together = SlaCounts(busy.requests + small.requests, busy.errors + small.errors)
-    whole = compute_uptime({DAYS_30[0]: together}, range(DAYS_30[0], DAYS_30[1], 300))
+    whole = uptime({DAYS_30[0]: together}, range(DAYS_30[0], DAYS_30[1], 300))
     assert whole.ratio == Fraction(9, 10)
 
 
@@ -141,17 +148,17 @@ def test_the_future_is_neither_up_nor_down() -> None:
 
 def test_an_excluded_interval_leaves_both_sum_and_number() -> None:
     """Case 10: an excluded outage is as if its interval were not in the month."""
-    seen = compute_uptime(outage(1), DAYS_30, frozenset({DAYS_30[0]}))
+    seen = uptime(outage(1), DAYS_30, frozenset({DAYS_30[0]}))
     assert (float(seen.ratio), seen.intervals, seen.excluded) == (1.0, 8639, 1)
-    kept = compute_uptime(outage(2), DAYS_30, frozenset({DAYS_30[0]}))
+    kept = uptime(outage(2), DAYS_30, frozenset({DAYS_30[0]}))
     assert kept.ratio == 1 - Fraction(1, 8639)
 
 
 def test_the_border_belongs_to_met() -> None:
     """Case 11: exactly 99.99 % earns nothing; anything less, however little, earns a credit."""
     tallies = dict.fromkeys(list(DAYS_30)[:1], SlaCounts(1000, 864))
-    assert compute_uptime(tallies, DAYS_30).ratio == OBJECTIVES["standard"]
-    assert credit_percent(compute_uptime(tallies, DAYS_30).ratio, "standard") == 0
+    assert uptime(tallies, DAYS_30).ratio == OBJECTIVES["standard"]
+    assert credit_percent(uptime(tallies, DAYS_30).ratio, "standard") == 0
     assert credit_percent(OBJECTIVES["standard"] - Fraction(1, 10**30), "standard") == 10
 
 
@@ -185,12 +192,12 @@ def test_the_monthly_budget_in_seconds_of_full_outage(days: int, seconds: float)
 def test_worked_examples(minutes: int, text: str) -> None:
     """Four and six minutes of full outage under uniform load, within a 30-day month."""
     tallies = outage(minutes // 5) | {DAYS_30[100]: SlaCounts(300, 60 * (minutes % 5))}
-    assert f"{float(compute_uptime(tallies, DAYS_30).ratio) * 100:.5f}" == text
+    assert f"{float(uptime(tallies, DAYS_30).ratio) * 100:.5f}" == text
 
 
 def test_thirty_minutes_at_four_percent() -> None:
     """Thirty minutes at 4 % errors are 99.99722 %."""
-    assert f"{float(compute_uptime(outage(6, errors=12), DAYS_30).ratio) * 100:.5f}" == "99.99722"
+    assert f"{float(uptime(outage(6, errors=12), DAYS_30).ratio) * 100:.5f}" == "99.99722"
 
 
 @pytest.mark.slow
@@ -198,7 +205,7 @@ def test_thirty_minutes_at_four_percent() -> None:
 def test_the_sum_is_exact(pairs: list[tuple[int, int]]) -> None:
     """The fast sum of shares equals the naive sum of fractions, and fsum to within rounding."""
     tallies = {DAYS_30[i]: SlaCounts(r, e) for i, (r, e) in enumerate(pairs)}
-    lost = compute_uptime(tallies, DAYS_30).lost
+    lost = uptime(tallies, DAYS_30).lost
     assert lost == sum((Fraction(e, r) for r, e in pairs), Fraction(0))
     assert float(lost) == pytest.approx(fsum(e / r for r, e in pairs), rel=1e-12)
 
