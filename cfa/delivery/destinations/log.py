@@ -3,7 +3,9 @@
 import asyncio
 import datetime as dt
 import logging
+import os
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from cfa.delivery.destinations.port import DeliveryFailed
@@ -69,7 +71,7 @@ def _stamp(notification: Notification) -> str:
 
 def _append_once(path: Path, stamp: str, text: str) -> bool:
     path.parent.mkdir(parents=True, exist_ok=True)
-    with path.open("a+b", buffering=0) as file:
+    with open(path, "a+b", buffering=0, opener=partial(os.open, mode=0o600)) as file:
         end = file.seek(0, 2)
         file.seek(max(0, end - TAIL_BYTES))
         if f"{stamp}\n".encode() in file.read():
