@@ -162,11 +162,15 @@ def network(folder: Path, *names: str) -> Iterator[list[Machine]]:
         yield machines
 
 
+def posts(world: Machine) -> list[dict[str, Any]]:
+    """Return the notifications that the webhook has received."""
+    return [json.loads(line) for line in world.read("posts").split("\n")[:-1]]
+
+
 def triggers(world: Machine, severity: str) -> list[dict[str, Any]]:
     """Return the webhook's notifications that announced an incident."""
-    posts = map(json.loads, world.read("posts").split("\n")[:-1])
     wanted = {"page": "trigger", "ticket": "ticket"}[severity]
-    return [post for post in posts if post["notify"] == wanted and post["status"] == "firing"]
+    return [post for post in posts(world) if post["notify"] == wanted and post["status"] == "firing"]
 
 
 def blocks(page: str, heading: str, language: str = "sh") -> list[str]:

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from tests.dashboards.peers import program
-from tests.end_to_end.machines import Machine, blocks, network, triggers
+from tests.end_to_end.machines import Machine, blocks, network, posts, triggers
 from tests.end_to_end.test_reload import until
 
 pytestmark = pytest.mark.end_to_end
@@ -29,7 +29,6 @@ services:
   shop: {url: "http://shop.example:8000/health", every: 1s, within: 4s}
 """
 NEW_SERVICE = '  blog: {url: "http://shop.example:8000/blog", every: 1s, within: 30s}\n'
-ONLY_JOINED = "defaults: {from: [az1, az2, az3]}\n"
 HAPROXY = """
 global
     nbthread 1
@@ -135,9 +134,16 @@ class Deployment:
         """Return all incidents, also the closed ones."""
         return self.get(8082, "/v1/incidents?state=all")["incidents"]
 
-    def pages(self):
+    def false_alarms(self) -> set[str]:
+        """Return the incidents whose recipients were notified that the centre had been cut off."""
+        incidents = [post["incident"] for post in posts(self.world)]
+        return {incident["id"] for incident in incidents if incident["closed_reason"] == "centre_cut_off"}
+
+    def pages(self, *, false_too: bool = False):
         """Return the pages about services. A centre that is cut off also pages about its unreachable webhook."""
-        return [page for page in triggers(self.world, "page") if page["incident"]["category"] != "monitoring"]
+        ignored = set() if false_too else self.false_alarms()
+        pages = [page for page in triggers(self.world, "page") if page["incident"]["category"] != "monitoring"]
+        return [page for page in pages if page["incident"]["id"] not in ignored]
 
     def failures(self) -> dict[str, int]:
         """Return the failed probes that each service's budget has paid for."""
@@ -202,9 +208,9 @@ def cut_a_path(deployment: Deployment) -> None:
     deployment.wait_until_calm()
 
 
-def add_a_check(deployment: Deployment, more: str = "") -> None:
+def add_a_check(deployment: Deployment) -> None:
     """The time is printed, not asserted: a busy machine can stretch it without limit."""
-    (deployment.centre.folder / "fivenines.yaml").write_text(CONFIG + NEW_SERVICE + more)
+    (deployment.centre.folder / "fivenines.yaml").write_text(CONFIG + NEW_SERVICE)
     with timed("from typing the reload until every location has run the new check"):
         deployment.centre.start("reload", RELOAD)
         until(lambda: len(deployment.served("/blog")) == len(LOCATIONS))
@@ -304,8 +310,10 @@ def test_a_cut_uplink_and_a_cut_path_are_tickets(deployment: Deployment) -> None
 @pytest.mark.proof
 @pytest.mark.parametrize("how", ["stopped", "cut_off"])
 def test_five_minutes_without_the_centre_lose_no_result(deployment: Deployment, how: str) -> None:
-    """A centre that is cut off also fails its own probes, so there it leaves the probing to the others."""
-    add_a_check(deployment, ONLY_JOINED if how == "cut_off" else "")
+    """A centre that is cut off also fails its own probes, which ends as a false alarm."""
+    add_a_check(deployment)
     absence = deployment.centre_stopped() if how == "stopped" else dropped(deployment.centre)
     fail_while_the_centre_is_away(deployment, absence, 300)
+    until(lambda: len(deployment.false_alarms()) == (how == "cut_off"))
+    print(f"pages that were delivered before they could be withdrawn: {len(deployment.pages(false_too=True))}")
     stop_the_service(deployment)

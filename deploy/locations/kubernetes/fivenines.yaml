@@ -2,7 +2,6 @@
 # Before you open it to the cluster with console.host, set a token: docs/reference/security.md.
 state_dir: /var/lib/fivenines
 
-defaults: {from: [az1, az2, az3]}                    # the centre does not probe; add each new location here
 services:
   shop: https://shop.example/health                  # change: what to watch (docs/guide/services.md)
 notify:

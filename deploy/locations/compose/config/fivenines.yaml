@@ -1,7 +1,6 @@
 # The centre's configuration. After a change: docker compose exec centre fivenines config reload
 state_dir: /var/lib/fivenines
 
-defaults: {from: [az1, az2, az3]}                    # the centre does not probe; add each new location here
 services:
   shop: https://shop.example/health                  # change: what to watch (docs/guide/services.md)
 notify:
