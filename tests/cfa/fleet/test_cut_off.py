@@ -25,22 +25,26 @@ FALSE_ALARM = "RESOLVED blog and shop: false alarm, the centre had lost its netw
 
 
 class Centre(FleetStory):
-    """The centre's canary ``local`` and three joined locations. No probe from the ``unreachable`` ones gets a response."""
+    """The centre's ``local`` and three joined locations. The ``unreachable`` ones reach only ``reachable`` services."""
 
     def __init__(self, folder, every) -> None:
         super().__init__({name: {"every": f"{every}s"} for name in ("shop", "blog")}, locations=("local", *ZONES))
         self.folder, self.ledger, self.store = folder, Ledger(folder), StateStore(folder / "state.db")
-        self.unreachable, self._sequence = (), 0
+        self.unreachable, self.reachable, self._sequence = (), (), 0
+        self.query("PRAGMA synchronous = OFF")
         for number, host in enumerate(self.hosts.values()):
             host.phase, host.name = number * every // 4, f"{host.location}-canary-1"
 
     def run(self, seconds, rule=lambda _: False) -> None:
-        """Let time pass, with a batch from each connected host every two seconds."""
-        super().run(seconds, lambda probe: probe.location in self.unreachable or rule(probe), step=2)
+        """Let time pass, with a batch from each connected host every three seconds."""
+        super().run(seconds, lambda probe: self._times_out(probe) or rule(probe), step=3)
+
+    def _times_out(self, probe):
+        return probe.location in self.unreachable and probe.service not in self.reachable
 
     def _reading(self, probe, fails):
         reading = super()._reading(probe, fails)
-        if probe.location not in self.unreachable:
+        if not self._times_out(probe):
             return reading
         failure = replace(reading.failures[0], outcome=Outcome.TIMEOUT, reason="connect_timeout", status=None)
         return replace(reading, counts={Outcome.TIMEOUT: 1}, failures=(failure,))
@@ -165,7 +169,9 @@ def test_an_outage_that_outlasts_the_cut_pages(centre, every):
 
 
 @TIMINGS
-def test_an_outage_from_before_the_cut_keeps_its_page(centre, every):
+@pytest.mark.parametrize("address", [None, "10.0.0.1"], ids=["two incidents", "joined by their address"])
+def test_an_outage_from_before_the_cut_keeps_its_page(centre, every, address):
+    centre.address_of = lambda _: address
     centre.cut(shop_down(0, 9999))
     assert [(service, end) for service, _, end in centre.outages()] == [("shop", None)]
     assert centre.waiting().count(("trigger", None)) == 1
@@ -205,6 +211,23 @@ def test_a_dead_data_centre_pages_and_keeps_its_cost(centre, every, canaries):
 
 
 @pytest.mark.parametrize("every", [5])
+def test_a_centre_that_reached_one_target_keeps_its_failures(centre, every):
+    centre.reachable = ("blog",)
+    centre.cut()
+    assert centre.timeouts() == 60
+    assert centre.waiting()[0] == ("trigger", None)
+
+
+@pytest.mark.parametrize("every", [60])
+def test_a_timeout_that_arrives_after_the_correction_does_not_count(centre, every):
+    centre.cut()
+    centre.unreachable = ("local",)
+    centre.hosts["local"].spool += centre.readings(BACK - 1, "local", lambda _: True, phase=BACK - 1)
+    centre.flush(centre.hosts["local"])
+    assert (centre.timeouts(), centre.cost("shop")) == (0, 0)
+
+
+@pytest.mark.parametrize("every", [5])
 def test_restarts_and_sealing_neither_prevent_nor_repeat_the_correction(centre, every):
     centre.run(CUT)
     centre.unreachable = ("local",)
@@ -215,7 +238,7 @@ def test_restarts_and_sealing_neither_prevent_nor_repeat_the_correction(centre, 
     centre.unreachable = ()
     for zone in ZONES:
         centre.set(zone, is_connected=True)
-        centre.run(4)
+        centre.run(3)
         centre.restart_all()
     assert (centre.timeouts(), centre.cost("shop"), centre.waiting()) == (0, 0, [("resolve", CENTRE_CUT_OFF)])
 
