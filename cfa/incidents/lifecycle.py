@@ -35,6 +35,8 @@ from cfa.incidents.incident import (
     Side,
     TimelineEntry,
 )
+from fivenines_core.model.formatting import duration, time_of_day
+from fivenines_core.wire.series import CutOff
 from cfa.incidents.timeline import with_entry
 
 
@@ -275,6 +277,20 @@ def internal_problem_details(
 def close_incident(incident: Incident, at: float, reason: str) -> IncidentEvent:
     """Close an incident and return the event, which notifies anyone who was paged."""
     return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.CLEAR, reason, at))[1][0]
+
+
+def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
+    """Return an incident that says what really happened, and has cost nothing."""
+    lasted = duration(cut_off.until - cut_off.since)
+    return replace(
+        incident,
+        summary=f"false alarm: the centre had lost its network for {lasted} from {time_of_day(cut_off.since)}",
+        evidence=replace(incident.evidence, budget_burned=0.0),
+        affected=tuple(
+            replace(part, state="recovered", until=max(cut_off.until, part.since or 0.0), budget_burned=0.0, note="")
+            for part in incident.affected
+        ),
+    )
 
 
 def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incident:

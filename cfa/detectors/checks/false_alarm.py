@@ -7,23 +7,8 @@ import msgspec
 from cfa.detectors.checks.alert import Alert, AlertState
 from cfa.detectors.checks.monitor import RECOVERED
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
-from cfa.incidents.lifecycle import append_event, close_incident
-from fivenines_core.model.formatting import duration, time_of_day
+from cfa.incidents.lifecycle import append_event, as_false_alarm, close_incident
 from fivenines_core.wire.series import CutOff
-
-
-def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
-    """Return an incident that says what really happened, and has cost nothing."""
-    lasted = duration(cut_off.until - cut_off.since)
-    return replace(
-        incident,
-        summary=f"false alarm: the centre had lost its network for {lasted} from {time_of_day(cut_off.since)}",
-        evidence=replace(incident.evidence, budget_burned=0.0),
-        affected=tuple(
-            replace(part, state="recovered", until=max(cut_off.until, part.since or 0.0), budget_burned=0.0, note="")
-            for part in incident.affected
-        ),
-    )
 
 
 def earlier_outage(alert: Alert) -> Alert:

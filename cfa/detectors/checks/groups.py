@@ -13,7 +13,7 @@ import msgspec
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import RECOVERY_SECONDS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service
-from cfa.detectors.checks.false_alarm import as_false_alarm, earlier_outage, without_false_parts
+from cfa.detectors.checks.false_alarm import earlier_outage, without_false_parts
 from cfa.detectors.checks.monitor import BLIP, LEARNED_LATE, RECOVERED, RECOVERY_REASONS
 from cfa.detectors.checks.results import UNLISTED_CHECK
 from cfa.detectors.checks.target import Timing
@@ -22,6 +22,7 @@ from cfa.incidents.lifecycle import (
     AlarmSignal,
     Detection,
     append_event,
+    as_false_alarm,
     close_incident,
     open_incident,
     reopen_incident,
