@@ -35,9 +35,9 @@ from cfa.incidents.incident import (
     Side,
     TimelineEntry,
 )
+from cfa.incidents.timeline import with_entry
 from fivenines_core.model.formatting import duration, time_of_day
 from fivenines_core.wire.series import CutOff
-from cfa.incidents.timeline import with_entry
 
 
 class AlarmState(StrEnum):
