@@ -12,6 +12,7 @@ def main() -> None:
     from fivenines.cli import app  # noqa: PLC0415
 
     gc.freeze()
+    gc.set_threshold(20_000, 20, 50)  # by default, collections take a quarter of the time to load a large file
     gc.enable()
     app()
 

@@ -5,11 +5,12 @@ position (``shop``, ``shop-2``), so removing the first would give its name and h
 matches the checks to those of the previous configuration instead.
 """
 
-import json
 import re
 from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
+
+import msgspec
 
 from fivenines.config import Config
 from fivenines.config.services import check_name, unique_name
@@ -20,7 +21,7 @@ Settings = Mapping[str, Any]
 _NUMBER = re.compile(r"-\d+$")
 _REQUEST_KEYS = ("kind", "method", "url", "body", "host", "port", "send", "query", "type", "probe")
 _MATCH_KEYS: tuple[Callable[[Settings], Hashable], ...] = (
-    lambda check: json.dumps({"from": None, **check, "name": None}, sort_keys=True),
+    lambda check: msgspec.json.encode({"from": None, **check, "name": None}, order="sorted"),
     lambda check: tuple(check.get(key) for key in _REQUEST_KEYS),
     lambda _: None,
 )
@@ -86,6 +87,8 @@ def _match(checks: Sequence[Settings], stems: Mapping[str, str], previous: Seque
     """Map the names of ``checks`` to those of their predecessors, which have the same service and stem."""
     names: dict[str, str] = {}
     for match_key in _MATCH_KEYS:
+        if len(names) == len(checks) or not previous:
+            break
         taken = set(names.values())
         candidates: dict[Hashable, deque[str]] = defaultdict(deque)
         for old in (check for check in previous if check["name"] not in taken):

@@ -43,7 +43,7 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
     Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts. If a component fails to
     start, its error is raised in an ``ExceptionGroup``. One that fails later is restarted.
     """
-    keep_heap_small()
+    keep_heap_small(large_bytes=1024 * 1024)  # smaller arrays come and go too often for a system call each
     config = reloader.config
     state_dir = config.state_dir.resolve()
     with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
@@ -77,17 +77,26 @@ class _MonitoringComponents(ComponentTasks):
 
     def __init__(self, given: Config, resolved: Config, listen: ListenAddress | None = None) -> None:
         super().__init__(listen)
-        self._current = self._previous = (given, resolved)
-        """The last two configurations that were applied. A rollback must restore the checks' names too."""
+        self._current = self._previous = self._candidate = (given, resolved)
+        """The last two configurations that were applied, and the last one resolved.
+
+        A rollback must restore the checks' names too.
+        """
 
     def resolve(self, config: Config) -> Config:
         if not config.services:
             raise ReloadRejected("services is empty; to watch nothing, stop fivenines")
-        for given, resolved in (self._current, self._previous):
+        for given, resolved in (self._current, self._previous, self._candidate):
             if config is given:
                 return resolved
         named = keep_check_names(config, check_settings(self._current[1]))
-        return resolve_monitoring(named, config.state_dir.resolve())
+        self._candidate = (config, resolve_monitoring(named, config.state_dir.resolve()))
+        return self._candidate[1]
+
+    def report(self, *, successful: bool) -> None:
+        super().report(successful=successful)
+        self._previous = self._candidate = self._current  # the reload is over, and each copy takes 10 kB a check
+        release_free_memory()
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         probes = (

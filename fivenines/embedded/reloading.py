@@ -234,7 +234,7 @@ class Reloader:
         problems += runner.problems(old, new)
         if problems:
             raise ReloadRejected("\n".join(problems))
-        resolved_keys = changed_keys(old.model_dump(), new.model_dump())
+        resolved_keys = changed_keys(old.model_dump(exclude={"services"}), new.model_dump(exclude={"services"}))
         sections = {key.partition(".")[0] for key in (*keys, *resolved_keys)} & own_sections
         if "gateway" in own_sections and (collector_keys := keys_under(resolved_keys, COLLECTOR_KEYS)):
             keys, sections = keys or collector_keys, sections | {"gateway"}

@@ -41,7 +41,7 @@ def tune_gc() -> None:
     gc.set_threshold(2000, 20, 50)
 
 
-def keep_heap_small() -> None:
+def keep_heap_small(large_bytes: int = 128 * 1024) -> None:
     """Make glibc return large buffers to the system, and use one heap for all threads. Call it before any thread starts.
 
     By default, the buffers of a burst of TLS connections stay resident for good (mallopt(3)).
@@ -51,7 +51,7 @@ def keep_heap_small() -> None:
     with contextlib.suppress(AttributeError, OSError):  # another C library
         mallopt = ctypes.CDLL(None).mallopt
         mallopt(_M_ARENA_MAX, 1)
-        mallopt(_M_MMAP_THRESHOLD, 128 * 1024)
+        mallopt(_M_MMAP_THRESHOLD, large_bytes)
 
 
 def release_free_memory() -> None:
