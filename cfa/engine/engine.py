@@ -160,6 +160,7 @@ class Engine:
             engine = cls(
                 config, store, feed, factory(config), Planner(routes, config.region, config.inventory), **clocks
             )
+        engine.evaluator.started_at = engine._clock()
         engine.evaluator.jobs.load_newer(await store.run(store.job_states, config.jobs))
         engine._committed_cursor = await store.run(store.committed_cursor)
         if engine._merged_feed is not None:

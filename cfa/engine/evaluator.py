@@ -121,7 +121,7 @@ class Evaluator(EvaluatorState):
         at = feed_time(self.feed_at, float(received_at))  # only floats are shifted when the clock is set back
         if at < self.feed_at:
             self._set_back(ceil(self.feed_at - at))
-        elif self.canary_at is not None and self.at and at - self.at > BLIND_SECONDS:
+        elif self.canary_at is not None and self.at > self.started_at and at - self.at > BLIND_SECONDS:
             self.canary_at += at - self.at  # nothing at all arrived: a clock was set forward, or the collector was away
         self.at, self.feed_at = max(self.at, at), at
 

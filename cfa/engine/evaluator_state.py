@@ -109,6 +109,8 @@ class EvaluatorState:
         self.episode_at: float | None = None
         self.is_blind = False
         self.looked_at_sequence = 0
+        self.started_at = 0.0
+        """The start of this process run, which no snapshot saves. A gap from before it is a pause, not a clock's jump."""
 
     def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""

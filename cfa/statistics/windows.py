@@ -170,11 +170,12 @@ class RollingWindows:
     def overwrite(self, ring: int, bucket: int, counts: Counts) -> None:
         """Set a bucket that the ring :meth:`holds` to ``counts[node, side, kind]``, for the scopes that have any."""
         nodes, resolution = np.flatnonzero(counts.any(axis=(1, 2))), RESOLUTIONS[ring]
+        columns = self._columns_for(nodes, counts[nodes] != 0)
         held = self._bucket_to_change(ring, bucket)
         for w in resolution.windows:
             if (self._current_buckets[ring] or 0) - bucket < WINDOWS[w][1] // resolution.seconds:
-                self.sums[w, nodes] += counts[nodes] - held[nodes]
-        held[nodes] = counts[nodes]
+                self.sums[w, nodes] += counts[nodes] - held[columns]
+        held[columns] = counts[nodes]
 
     def exclude(self, start: int, counts: Counts) -> None:
         """Reclassify good and bad ``counts`` as excluded, in the five-minute interval that begins at ``start``.

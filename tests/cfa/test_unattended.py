@@ -3,6 +3,7 @@
 import asyncio
 import time
 from dataclasses import replace
+from functools import partial
 
 import pytest
 from aiohttp import web
@@ -48,14 +49,23 @@ async def test_at_rest_only_a_snapshot_is_committed_now_and_then(tmp_path, monke
 
 
 @pytest.mark.slow
-async def test_lost_statistics_are_rebuilt_and_equal_the_ledger(tmp_path):
+async def test_lost_statistics_are_rebuilt_and_equal_the_ledger(tmp_path, monkeypatch):
+    monkeypatch.setattr("cfa.engine.engine.SNAPSHOT_SECONDS", 0.0)
     story, hour = Story({"shop": {}, "rare": {}}), int(time.time()) // 3600 * 3600
     shop, rare = (story._reading(Probe(0, name, name, "az1"), False) for name in ("shop", "rare"))
     counts = {Outcome.SUCCESS: 30, Outcome.TIMEOUT: 2}
     starts = range(hour - 29 * 86_400, hour - 3 * 3600, 7 * 3600 + 300)
-    rows = [IntervalRow(series=each.series, start=at, version=1, counts=counts) for at in starts for each in (shop, rare)]
-    rows += [IntervalRow(series=shop.series, start=starts[0], version=1, counts=counts, **{flag: True}) for flag in ("excluded", "recused")]
-    rows += [IntervalRow(series=shop.series, start=at, version=1, counts=shop.counts) for at in (hour - 7200, hour - 40 * 86_400)]
+    rows = [
+        IntervalRow(series=each.series, start=at, version=1, counts=counts) for at in starts for each in (shop, rare)
+    ]
+    rows += [
+        IntervalRow(series=shop.series, start=starts[0], version=1, counts=counts, **{flag: True})
+        for flag in ("excluded", "recused")
+    ]
+    rows += [
+        IntervalRow(series=shop.series, start=at, version=1, counts=shop.counts)
+        for at in (hour - 7200, hour - 40 * 86_400)
+    ]
     source = {"host": shop.series.host, "zone": "az1", "vantage": Vantage.CANARY}
     collector = FakeCollector(oldest=900)
     for cursor, at in ((900, hour - 7200), (901, int(time.time()))):
@@ -66,14 +76,15 @@ async def test_lost_statistics_are_rebuilt_and_equal_the_ledger(tmp_path):
         return web.Response(body=sum_rows("checks", own).encode() if "kind" in request.query else encode(own))
 
     app = web.Application()
-    app.add_routes([web.get("/v1/feed", collector.feed), web.get("/v1/totals", ledger), web.get("/v1/intervals", ledger)])
+    app.add_routes(
+        [web.get("/v1/feed", collector.feed), web.get("/v1/totals", ledger), web.get("/v1/intervals", ledger)]
+    )
     async with serving(app) as url:
         config = story.config.cfa.model_copy(update={"collector": url, "data_dir": tmp_path})
         with StateStore(tmp_path / "s") as store:
             async with process.build(config, store, process.Ports()) as built, running(built.run()):
                 await eventually(lambda: built.engine.cursor == 901, 120)
-                while await store.run(store.has_missed_entries):  # noqa: ASYNC110
-                    await asyncio.sleep(0.1)
+                await eventually(partial(store.run, lambda: not store.has_missed_entries()), 120)
             restored = await Engine.open(config, store, ListFeed([]), type(story.evaluator), ("log",))
     statistics, n = restored.evaluator.statistics, len(starts)
     month = statistics.windows.counts_over(WINDOWS[-1][1]).sum(axis=1)
@@ -105,6 +116,8 @@ def test_the_log_of_pages_rotates(tmp_path, monkeypatch):
 def test_a_long_timeline_keeps_its_start_its_end_and_what_operators_wrote():
     current = incident()
     for at in range(2 * MAX_ENTRIES):
-        current = append_event(current, "noted" if at == 50 else "updated", at, "x", by="ada" if at == 50 else None).incident
+        current = append_event(
+            current, "noted" if at == 50 else "updated", at, "x", by="ada" if at == 50 else None
+        ).incident
     assert len(current.timeline) == MAX_ENTRIES
     assert {0, 50, 2 * MAX_ENTRIES - 1} <= {each.at for each in current.timeline}
