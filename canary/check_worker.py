@@ -28,8 +28,8 @@ from canary.schedule.known_checks import KnownChecks
 from canary.schedule.plan import Host
 from canary.schedule.probe_slots import ProbeSlots, Slot, probe_capacity
 from canary.schedule.schedule import Tick, schedules_of
-from canary.self_check.file_shortage import FileShortage
 from canary.web.retry_after import pause_seconds
+from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.open_files import file_limit
 from fivenines_core.io.restarts import is_stopping, keep_running
 from fivenines_core.wire.observation import Level
@@ -63,7 +63,7 @@ class CheckWorker:
         self._checks = self._prepare(config.checks)
         self._retries = CheckRetries(config)
         self._slots: ProbeSlots[asyncio.Task[None]] = ProbeSlots(self._capacity())
-        self._shortage = FileShortage(host.name, now)
+        self._shortage = FileShortages()
         self._retry_wakeup = asyncio.Event()
         self._retry_wakeup_at = math.inf
         self._extra_number = itertools.count()
@@ -150,7 +150,7 @@ class CheckWorker:
         """Periodically renew what pooled checks keep, and close the runners that no check uses any more."""
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
-            self._shortage.poll(monotonic())
+            self._shortage.poll(self._host.name, monotonic())
             used = {running.runner for running in self._checks.values()}
             for runner, unused_from in list(self._unused_from.items()):
                 if runner not in used and unused_from < monotonic():
@@ -212,7 +212,7 @@ class CheckWorker:
     ) -> None:
         name, now = running.check.name, monotonic()
         if reason == OUT_OF_FILES:
-            self._shortage.record_skip(now)
+            self._shortage.record_skip(self._host.name, now, file_limit())
         try:
             if level is Level.ATTEMPT:
                 self._recorder.unobserved(tick.cell, tick.intended, reason)
@@ -229,7 +229,7 @@ class CheckWorker:
         started = self._recorder.started(tick.intended)
         trace, verdict = await runner.run(check, tick.number + self._host.rank, deadline, address)
         if verdict.reason == OUT_OF_FILES:
-            self._shortage.record_skip(trace.ended)
+            self._shortage.record_skip(self._host.name, trace.ended, file_limit())
         is_reported = trace.verdict or trace.warning or trace.steps  # a plain success is only counted
         result = ProbeResult(
             cell=tick.cell,

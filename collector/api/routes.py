@@ -34,6 +34,7 @@ from collector.ingest.submission import Stored, WriteResult
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.queries.ledger import LedgerReader, encode_rows
 from fivenines_core.io.access import AccessPolicy
+from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire import codec
@@ -88,6 +89,7 @@ class CollectorApi:
         self._targets = targets
         self._access = access
         self._totals_collector = totals_collector
+        self._file_shortages = FileShortages()
         self._late_seconds = late_seconds
         self._body_seconds = body_seconds
         self._clock = clock
@@ -196,6 +198,7 @@ class CollectorApi:
             raise result
         if isinstance(result, Stored):
             self._metrics.count_batch(batch, result)
+            self._file_shortages.record_batch(batch, self._clock())
         return result
 
     async def _write(self, batch: Batch, size: int) -> WriteResult:

@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import logging
 import os
+import shutil
 import signal
 import sys
 import time
@@ -23,6 +24,7 @@ from fivenines.embedded.log_errors import last_errors
 
 logger = logging.getLogger("fivenines")
 MAX_LOG_BYTES = 20 * 1024 * 1024
+LOG_POLL_SECONDS = 60.0
 READY_POLL_SECONDS = 0.1
 STOP_TIMEOUT_SECONDS = 8.0
 INSUFFICIENT_STORAGE = 507
@@ -91,6 +93,19 @@ class Supervisor:
             )
         self._spawn_task(self._restart_on_exit(child, child.process))
         self._spawn_task(self._report_ready(child, child.process))
+        self._spawn_task(self._limit_log(child, child.process))
+
+    async def _limit_log(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
+        """Rotate the log while the process runs. It keeps the file open, so the file is copied and emptied."""
+        path = self._logs_dir / f"{child.spec.name}.log"
+        while process.returncode is None:
+            await asyncio.sleep(LOG_POLL_SECONDS)
+            with contextlib.suppress(OSError):
+                if path.stat().st_size > MAX_LOG_BYTES:
+                    path.with_suffix(".log.1").touch(0o600)
+                    await asyncio.to_thread(shutil.copyfile, path, path.with_suffix(".log.1"))
+                    os.truncate(path, 0)
+                    child.log_start = 0
 
     @contextlib.contextmanager
     def _open_log(self, name: str) -> Iterator[int]:

@@ -7,7 +7,7 @@ from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, Endpoint
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from fivenines_core.model.formatting import join_names, time_of_day
 from fivenines_core.wire.observation import Level, OperationClass
-from fivenines_core.wire.own_faults import OWN_FAULTS
+from fivenines_core.wire.own_faults import OUT_OF_FILES, OWN_FAULTS
 from fivenines_core.wire.series import FeedEntry
 
 SPOOLED_SECONDS = 3.0
@@ -38,6 +38,8 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
             if reading.series.level is Level.ATTEMPT and reading.series.operation is not OperationClass.CONTROL
         }
         for unobserved in entry.unobserved:
+            if unobserved.reason == OUT_OF_FILES:  # announced as a trouble; the checks that it affects keep changing
+                continue
             is_back = unobserved.reason == "no_network" and entry.received_at - unobserved.at > SPOOLED_SECONDS
             if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding and not is_back:
                 previous = self._warning(unobserved.endpoint, entry.zone)

@@ -1,0 +1,42 @@
+"""Report that canary hosts skip probes for lack of open files, and when that is over (shell).
+
+A canary reports on itself, with its limit. A collector does so for canaries in other processes, from their results.
+"""
+
+import math
+
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.own_faults import OUT_OF_FILES
+from fivenines_core.wire.troubles import TroubleKind
+
+OVER_SECONDS = 120.0
+
+
+class FileShortages:
+    """The hosts that have recently skipped a probe."""
+
+    def __init__(self) -> None:
+        self._skipped_at: dict[str, float] = {}
+
+    def record_skip(self, host: str, at: float, limit: int | None = None) -> None:
+        """Record that a probe was skipped or cut short. Without ``limit``, a report that may name it is kept."""
+        if 0 <= at - self._skipped_at.get(host, -math.inf) < 1.0:
+            return
+        self._skipped_at[host], key = at, (TroubleKind.OUT_OF_FILES, f"canary {host}")
+        if limit is not None:
+            TROUBLES.report(*key, f"its limit of {limit} open files is too low for all waiting probes")
+        elif not any((report.kind, report.component) == key and not report.is_over for report in TROUBLES.reports()):
+            TROUBLES.report(*key, "its limit of open files is too low for all waiting probes")
+
+    def record_batch(self, batch: Batch, at: float) -> None:
+        """Record a batch that arrived at UTC time ``at``. Old skips from a host's spool are no trouble now."""
+        if any(row.reason == OUT_OF_FILES and at - row.at < OVER_SECONDS for row in batch.unobserved):
+            self.record_skip(batch.host, at)
+        self.poll(batch.host, at)
+
+    def poll(self, host: str, at: float) -> None:
+        """End a host's trouble if it has skipped no probe for a while."""
+        if host in self._skipped_at and at - self._skipped_at[host] >= OVER_SECONDS:
+            del self._skipped_at[host]
+            TROUBLES.clear(TroubleKind.OUT_OF_FILES, f"canary {host}")
