@@ -8,7 +8,7 @@ from pathlib import Path
 
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, SECRETS, STATE
 from fivenines.config import Config
-from fivenines.config.source import DEFAULT_STATE_DIR
+from fivenines.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.yaml_values import expand_home
 
 ENGINE_DATABASE = "cfa.sqlite"
@@ -19,6 +19,7 @@ _SKIPPED = (
     "lock", ".*", "*-wal", "*-shm", "*-journal", "*.draft", "*.new", "*.damaged*", f"{SET_ASIDE_PREFIX}*",
     "tmp????????",  # the drafts of a report
     "history-index.db",  # rebuilt from the history
+    "running.json",
     "given.json",  # it would make commands use the old folders, which resolved.json names
     "journal-complete-*",
     LEDGER_JOURNAL,

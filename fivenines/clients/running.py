@@ -10,9 +10,9 @@ from pathlib import Path
 
 import msgspec
 
+from fivenines.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
+
 RUNNING = "running.json"
-DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
-DEFAULT_STATE_DIR = Path(".fivenines")
 _STATE_DIR = re.compile(r"""state_dir["']?[ \t]*:[ \t]*["']?([^"'\r\n,}#]+)""")
 
 

@@ -20,10 +20,10 @@ from fivenines.backup.verify import Verified, unpack_and_verify
 from fivenines.commands.options import ConfigOption, StateDirOption, load_config_or_exit, print_warnings
 from fivenines.commands.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.progress import progress_bar, spinner
-from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, load
+from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.backup import BackupConfig, checked_location
 from fivenines.config.origin import Purpose
-from fivenines.config.source import DEFAULT_STATE_DIR
+from fivenines.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_variables
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line

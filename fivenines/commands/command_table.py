@@ -13,6 +13,8 @@ from typing import Any
 import typer
 import typer.main
 
+from fivenines.default_paths import DEFAULT_STATE_DIR
+
 COMMANDS = {
     "up": "up:up",
     "watch": "watch:watch",
@@ -56,7 +58,6 @@ COMMANDS = {
 """
 JOINED_COMMANDS = {"up": "joined_folder:up", "status": "joined_folder:status"}
 """These replace the commands of the same name in a folder that has joined a centre."""
-DEFAULT_STATE_DIR = Path(".fivenines")
 
 
 def is_for_joined_canary(arguments: Sequence[str]) -> bool:

@@ -12,8 +12,9 @@ from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption,
 from fivenines.commands.options_operators import operator_name
 from fivenines.commands.preflight import PreflightResults, run_preflight
 from fivenines.commands.progress import spinner
-from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, json_schema, load
+from fivenines.config import Config, ConfigError, default_file, json_schema, load
 from fivenines.config.origin import EVERYTHING, Purpose
+from fivenines.default_paths import DEFAULT_FILES
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines_core.io.validation_errors import format_error_list
 

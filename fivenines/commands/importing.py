@@ -9,10 +9,11 @@ import typer
 
 from fivenines.commands.importing_files import SecretFiles, SourceFiles
 from fivenines.commands.options import FINDING, JsonOption, fail, print_json
-from fivenines.config import DEFAULT_FILES, ConfigError, default_file, parse, read_config_text
+from fivenines.config import ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import NotEditable, add_sections
 from fivenines.config.includes import Includes
 from fivenines.config.origin import Purpose
+from fivenines.default_paths import DEFAULT_FILES
 from fivenines.importing.model import Findings, Settings
 from fivenines.importing.plan import plan_additions
 from fivenines.importing.report import report_json, report_lines

@@ -12,11 +12,12 @@ from fivenines.commands.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.progress import spinner
 from fivenines.commands.up import up
 from fivenines.commands.watch_targets import TIMEOUT, Target, configured_timeout, try_urls
-from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, parse, read_config_text
+from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_to_config
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import holds_password
+from fivenines.default_paths import DEFAULT_FILES
 from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text

@@ -32,8 +32,9 @@ from fivenines.config.location_doubts import unknown_locations, unreachable_quor
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand
-from fivenines.config.source import DEFAULT_STATE_DIR, Source
+from fivenines.config.source import Source
 from fivenines.config.unfilled import Unfilled, find_unfilled
+from fivenines.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list
@@ -41,8 +42,6 @@ from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import shape_of, with_units
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
-
-DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 
 
 class TrafficConfig(BaseModel):

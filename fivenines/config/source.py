@@ -11,14 +11,13 @@ from fivenines.config.includes import Includes
 from fivenines.config.origin import Origin, Purpose
 from fivenines.config.variable_names import with_check_names
 from fivenines.config.variable_needs import is_needed, probed_elsewhere, stand_ins
+from fivenines.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import Use, fill_variables
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import SchemaShape, expand_home, values_of
 from fivenines_core.model.masking import register_secrets, without_secrets
-
-DEFAULT_STATE_DIR = Path(".fivenines")
 
 
 class Source:
