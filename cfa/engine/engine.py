@@ -115,7 +115,7 @@ class Engine:
         self._repairs = 0
         self._has_step_failed = False
         self.missed_entries = asyncio.Event()
-        """Set when entries have left the feed unread, so that the statistics lack their results."""
+        """Set when the statistics may lack results that are no longer in the feed."""
         if self._merged_feed is not None:
             self._merged_feed.on_missed_entries = self.missed_entries.set
         self._orphans_closed = False
@@ -160,6 +160,7 @@ class Engine:
             engine = cls(
                 config, store, feed, factory(config), Planner(routes, config.region, config.inventory), **clocks
             )
+            engine.missed_entries.set()
         engine.evaluator.started_at = engine._clock()
         engine.evaluator.jobs.load_newer(await store.run(store.job_states, config.jobs))
         engine._committed_cursor = await store.run(store.committed_cursor)

@@ -16,7 +16,7 @@ from fivenines_core.wire.ping import Ping
 MAX_QUEUED = 1_000
 EVALUATION_SECONDS = 0.5
 STALL_SECONDS = 15.0
-"""A longer pause between two steps means that no ping was accepted: the machine slept, or the disk was full."""
+"""A longer pause between two steps means that no ping was accepted: the machine slept, or the engine was stuck."""
 
 Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
 

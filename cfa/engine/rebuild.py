@@ -1,4 +1,4 @@
-"""Rebuild the 30-day statistics from the ledgers when the engine has missed entries of the feed (shell).
+"""Rebuild the 30-day statistics from the ledgers when the engine may have missed entries of the feed (shell).
 
 That happens when its state was lost, or is older than the feed. Evaluation does not wait for the rebuild.
 """
@@ -74,7 +74,7 @@ class StatisticsRebuilder:
                 has_failed = True
                 await asyncio.sleep(RETRY_SECONDS)
             else:
-                logger.info("rebuilt the 30-day statistics from the ledger")
+                logger.info("the 30-day statistics are up to date with the ledger")
                 return
 
     async def _rebuild(self) -> None:
@@ -86,5 +86,6 @@ class StatisticsRebuilder:
             totals = merge_totals([await ledger.totals(KIND, end - step, end) for ledger in self._ledgers])
             for start in counts.unknown_starts(totals):
                 for ledger in self._ledgers:
-                    counts.add_paths(await ledger.canary_intervals(start, start + INTERVAL_SECONDS))
+                    rows = await ledger.canary_intervals(start, start + INTERVAL_SECONDS)
+                    counts.add_paths(evaluator.config.inventory.renames.series(row.series) for row in rows)
             counts.apply(totals)

@@ -1,6 +1,6 @@
 """Serialise the evaluator's state to a snapshot and restore it, upgrading snapshots of older versions (pure).
 
-The engine saves a snapshot every few seconds, so that after a restart it only has to replay the newest results. The
+The engine saves a snapshot every minute or two, so that after a restart it only has to replay the newest results. The
 format is versioned msgpack with arrays as bytes; pickle is not used.
 
 The stored keys never change, so some differ from the attribute names: ``desk`` is the incident triage, ``recused`` the

@@ -7,9 +7,9 @@ import numpy as np
 from cfa.statistics.cube import AttemptPath, path_of
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import EXCLUDED, KIND_OF, KINDS, RESOLUTIONS
-from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import TotalKey, Totals
 
 KIND = "checks"
@@ -27,16 +27,16 @@ class LedgerCounts:
         self._indexed = 0
 
     def unknown_starts(self, totals: Totals) -> list[int]:
-        """Return intervals whose rows :meth:`add_paths` needs, because the engine has never seen their probes."""
+        """Return intervals whose series :meth:`add_paths` needs, because the engine has never seen their probes."""
         unknown = [number for number, key in enumerate(totals.keys) if _counts(key) and self._path_of(key) is None]
         numbers, first_rows = np.unique(totals.key, return_index=True)
         return sorted(set(totals.start[first_rows[np.isin(numbers, unknown)]].tolist()))
 
-    def add_paths(self, rows: Iterable[IntervalRow]) -> None:
-        """Create the scopes of these rows."""
-        for row in rows:
-            if row.series.vantage is Vantage.CANARY and row.series.level is Level.ATTEMPT:
-                self._statistics.cube.path_index(path_of(row.series))
+    def add_paths(self, all_series: Iterable[Series]) -> None:
+        """Create the scopes of these series."""
+        for series in all_series:
+            if series.vantage is Vantage.CANARY and series.level is Level.ATTEMPT:
+                self._statistics.cube.path_index(path_of(series))
         self._statistics.reserve()
 
     def apply(self, totals: Totals) -> None:

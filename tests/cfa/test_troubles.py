@@ -20,14 +20,18 @@ GB = 10**9
 
 
 class Site:
+    """A board, the rule and the messages, in virtual time."""
+
     def __init__(self):
         self.now, self.incidents, self.messages, self.keys = 1e9, {}, [], set()
         self.restart()
 
     def restart(self):
+        """Lose all reports."""
         self.board, self.started_at = TroubleBoard(lambda: self.now), self.now
 
     def wait(self, seconds):
+        """Let time pass, and return the headings of all messages so far."""
         self.now += seconds
         known = list(self.incidents.values())
         for event in evaluate(self.board.reports(), known, now=self.now, watched_since=self.started_at):
@@ -113,7 +117,9 @@ def test_an_exception_stays_with_its_service_or_detector_and_is_reported(monkeyp
     faults, evaluate_service = FaultReporter(site.board, lambda: site.now), ServiceMonitor.evaluate
     story.evaluator.faults.handler = faults.record
     broken = story.evaluator.checks.monitor("broken")
-    monkeypatch.setattr(ServiceMonitor, "evaluate", lambda own, at: 1 / 0 if own is broken else evaluate_service(own, at))
+    monkeypatch.setattr(
+        ServiceMonitor, "evaluate", lambda own, at: 1 / 0 if own is broken else evaluate_service(own, at)
+    )
     monkeypatch.setattr(story.evaluator.fleet, "step", lambda *_: 1 / 0)
     story.run(5)
     story.run(60, lambda _: True)

@@ -47,13 +47,12 @@ def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -
 def _readable_rows(source: sqlite3.Connection, table: str, columns: list[str], key: str) -> Iterator[tuple[Any, ...]]:
     """Yield a table's rows key by key. A scan ends at a damaged page, so keys come from both ends and each index."""
     select = f"SELECT {', '.join(columns)} FROM {table}"  # noqa: S608 -- our own tables
-    keys = {
-        row[0] for order in ("ASC", "DESC") for row in _scan(source, f"SELECT {key} FROM {table} ORDER BY 1 {order}")
-    }  # noqa: S608
+    select_keys = f"SELECT {key} FROM {table}"  # noqa: S608 -- our own tables
+    keys = {row[0] for order in ("ASC", "DESC") for row in _scan(source, f"{select_keys} ORDER BY 1 {order}")}
     for index in list(_scan(source, f"PRAGMA index_list({table})")):
         first = [column[2] for column in _scan(source, f"PRAGMA index_info({index[1]})")][:1]
         order = f"ORDER BY {first[0]}" if first and first[0] else ""
-        keys |= {row[0] for row in _scan(source, f"SELECT {key} FROM {table} INDEXED BY {index[1]} {order}")}  # noqa: S608
+        keys |= {row[0] for row in _scan(source, f"{select_keys} INDEXED BY {index[1]} {order}")}
     # A scan reads one row ahead, and so loses the last row before the damage.
     keys |= {each + step for each in keys if isinstance(each, int) and abs(each) < 2**62 for step in (-1, 1)}
     for each in keys:
