@@ -38,7 +38,11 @@ async def publish(folder: Path) -> dict[str, float]:
     async with process.Ports().listen(collector):
         idle_kib, before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss, os.times()
         incidents = read_incidents(
-            state / "cfa" / "cfa.sqlite", engine.inventory, incidents_needed_from(week, NOW), week.end
+            state / "cfa" / "cfa.sqlite",
+            engine.inventory,
+            incidents_needed_from(week, NOW),
+            week.end,
+            titled_from=week.start,
         )
         await run_in_child("publish", engine, week, incidents, NOW, folder / week.name)
         after, busy_kib = os.times(), resource.getrusage(resource.RUSAGE_SELF).ru_maxrss

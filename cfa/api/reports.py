@@ -46,7 +46,7 @@ class ReportsApi:
             raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
         async with self._computing:
             store, since = self._store, incidents_needed_from(period, self._clock())
-            incidents = await load_incidents(store, self._config.inventory, since, period.end)
+            incidents = await load_incidents(store, self._config.inventory, since, period.end, titled_from=period.start)
             extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
             try:
                 body = await run_in_child("as_json", self._config, period, incidents, self._clock(), extra)

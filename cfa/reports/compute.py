@@ -12,6 +12,9 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Protocol
 
+import numpy as np
+from msgspec import structs
+
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.aggregate import IntervalAggregator
@@ -26,7 +29,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import KINDS, Totals, merge_totals
+from fivenines_core.wire.totals import KINDS, TotalKey, Totals, merge_totals
 
 DAY_SECONDS = 86400
 CHUNK_BYTES = 24_000_000
@@ -112,8 +115,16 @@ async def _read_latency_and_locations(ledger: ReportSource, bins: ReportBins, st
                 raise
         else:
             bins.locations.add(by_location)
-            return replace(by_location, kind="latency", counts=by_location.counts[len(OUTCOMES) :])
+            return _latency_of(by_location)
     return await ledger.totals("latency", start, end)
+
+
+def _latency_of(by_location: Totals) -> Totals:
+    """Return the latency histograms of sums by location, with one key for all locations."""
+    numbers: dict[TotalKey, int] = {}
+    merged = [numbers.setdefault(structs.replace(key, zone=None), len(numbers)) for key in by_location.keys]
+    key, counts = np.array(merged, dtype=np.int64)[by_location.key], by_location.counts[len(OUTCOMES) :]
+    return Totals("latency", tuple(numbers), key, by_location.start, by_location.version, counts)
 
 
 def incidents_needed_from(period: Period, now: float) -> int:
@@ -123,15 +134,9 @@ def incidents_needed_from(period: Period, now: float) -> int:
 
 async def _read_earlier_weeks(ledger: ReportSource, bins: ReportBins, inventory: Inventory) -> None:
     """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
-    has_services, end = bins.has_services, bins.period.start
-    since = bins.since if has_services else bins.trends.since
-    async for cells in read_days(ledger, "cells", since, end, _chunk_seconds(inventory, "cells")):
-        bins.recent.add(cells)
-        if not has_services:
-            bins.trends.add(cells)
-    if has_services:
-        async for tables in read_days(ledger, "tables", bins.trends.since, end, _chunk_seconds(inventory, "tables")):
-            bins.add(tables)
+    kind = "tables" if bins.has_services else "cells"
+    async for totals in read_days(ledger, kind, bins.trends.since, bins.period.start, _chunk_seconds(inventory, kind)):
+        bins.add_earlier(totals)
 
 
 async def read_days(

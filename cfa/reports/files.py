@@ -18,6 +18,8 @@ from cfa.reports.sheets import write_csv, write_parquet, write_xlsx
 
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
+PDF_ALL_SERVICES_MAX, PDF_WORST_SERVICES = 25, 5
+"""With more than the first number of services, only the worst get a page: each takes a third of a second to lay out."""
 
 T = TypeVar("T")
 
@@ -122,4 +124,6 @@ def _encode_json(value: object) -> bytes:
 def _encode_pdf(report: Report) -> bytes:
     import weasyprint  # noqa: PLC0415 -- an optional dependency
 
-    return bytes(weasyprint.HTML(string=render(report, PDF_ROWS)).write_pdf())
+    services = sum(summary.scope_kind == "service" for summary in report.summaries)
+    html = render(report, PDF_ROWS, None if services <= PDF_ALL_SERVICES_MAX else PDF_WORST_SERVICES)
+    return bytes(weasyprint.HTML(string=html).write_pdf())

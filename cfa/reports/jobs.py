@@ -5,6 +5,8 @@ the argument, and the job's parameters pickled on standard input.
 """
 
 import asyncio
+import gc
+import os
 import pickle
 import sys
 import tempfile
@@ -27,6 +29,8 @@ from cfa.reports.page import render_mail_body
 from cfa.reports.period import Period
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
+
+NICENESS = 5
 
 
 async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float) -> Report:
@@ -82,6 +86,9 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
 
 def main(job: str) -> None:
     """Run one job with the pickled arguments from standard input."""
+    os.nice(NICENESS)
+    gc.freeze()
+    gc.set_threshold(50_000)  # a report builds many objects that live to its end
     jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "publish": publish, "copy": copy}
     try:
         jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent

@@ -18,16 +18,22 @@ MAIL_ROWS = 10
 """The maximum number of rows per list in the mail, because Gmail clips long messages."""
 
 
-def render(report: Report, max_rows: int = PAGE_ROWS) -> str:
+def render(report: Report, max_rows: int = PAGE_ROWS, max_services: int | None = None) -> str:
     """Render the HTML page, which loads no external resources.
 
-    Each list is cut after ``max_rows`` rows, with a note on where to find the rest.
+    Each list is cut after ``max_rows`` rows, with a note on where to find the rest. Only the worst ``max_services``
+    services get a page of their own, and trends.
     """
+    headlines = layout.build_headlines(report)
+    pageless = [] if max_services is None else [one for one in headlines if one.figure.of_service][max_services:]
     sources = layout.sources_with_data(report)
     return _render_template(
         "report.html.j2",
         report,
         most=max_rows,
+        max_services=max_services,
+        headlines=headlines,
+        pageless={one.name for one in pageless},
         locations=layout.locations_by_service(report),
         has_store=layout.has_store(report),
         sources=sources,
@@ -41,7 +47,8 @@ def render(report: Report, max_rows: int = PAGE_ROWS) -> str:
 
 def render_mail_body(report: Report, link: str) -> tuple[str, str]:
     """Render the mail as text and as HTML. Mail clients drop SVG and style sheets, so it uses inline-styled tables."""
-    text, html = (_render_template(f"mail.{kind}.j2", report, most=MAIL_ROWS, link=link) for kind in ("txt", "html"))
+    values = {"most": MAIL_ROWS, "link": link, "headlines": layout.build_headlines(report)}
+    text, html = (_render_template(f"mail.{kind}.j2", report, **values) for kind in ("txt", "html"))
     return text, html
 
 
@@ -83,7 +90,6 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
     return environment.get_template(template).render(
         report=report,
         subject=layout.title_subject(report),
-        headlines=layout.build_headlines(report),
         jobs=job_lines(report),
         lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
         **values,

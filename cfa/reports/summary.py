@@ -43,27 +43,35 @@ class TimeBins:
         self.edges, self._kinds = sorted(set(edges)), kinds
         self.sums: dict[ScopeKey, Ints] = {}
 
-    def add(self, totals: Totals) -> None:
-        """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`."""
+    def add(self, totals: Totals, *, as_region: bool = False) -> None:
+        """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`.
+
+        The region is counted from sums by cell. With ``as_region``, these sums by table stand in for them.
+        """
+        if not len(totals.key) or totals.start.max() < self.edges[0]:
+            return
+        keyed_scopes = list(self._scopes(totals, as_region or totals.kind == "cells"))
+        numbers = np.unique([number for number, _ in keyed_scopes]).astype(np.int64)
+        positions = np.full(len(totals.keys), -1)
+        positions[numbers] = np.arange(len(numbers))
         bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
-        keyed_scopes = list(self._scopes(totals))
-        numbers = np.unique([number for number, _ in keyed_scopes])
-        rows = (bin_indexes >= 0) & (bin_indexes < len(self.edges) - 1) & np.isin(totals.key, numbers.astype(np.int64))
+        rows = (bin_indexes >= 0) & (bin_indexes < len(self.edges) - 1) & (positions[totals.key] >= 0)
         sums = np.zeros((len(totals.counts), len(numbers), len(self.edges) - 1), dtype=np.int64)
-        flat_indexes = np.searchsorted(numbers, totals.key[rows]) * sums.shape[2] + bin_indexes[rows]
+        flat_indexes = positions[totals.key[rows]] * sums.shape[2] + bin_indexes[rows]
         for column, counts in zip(sums, totals.counts, strict=True):
-            np.add.at(column.reshape(-1), flat_indexes, counts[rows])
+            if counts.any():
+                np.add.at(column.reshape(-1), flat_indexes, counts[rows])
         for number, scope in keyed_scopes:
-            if (scope_sums := sums[:, numbers.searchsorted(number)].T).any():
+            if (scope_sums := sums[:, positions[number]].T).any():
                 self.sums[scope] = self.sums.get(scope, 0) + scope_sums
 
-    def _scopes(self, totals: Totals) -> Iterator[tuple[int, ScopeKey]]:
+    def _scopes(self, totals: Totals, is_region: bool) -> Iterator[tuple[int, ScopeKey]]:
         """Yield (index in ``totals.keys``, scope) for each scope that a ledger key counts towards."""
         for number, key in enumerate(totals.keys):
             if not is_counted(key):
                 continue
             service = service_of(key.table or "", key.operation)
-            names = {"region": "" if totals.kind == "cells" else None, "service": service}
+            names = {"region": "" if is_region else None, "service": service}
             if key.table and key.table != service:
                 names["part" if service else "table"] = key.table
             for kind in self._kinds:
@@ -104,6 +112,11 @@ class ReportBins:
                 bins.add(chunk)
             if chunk.kind == "tables":
                 self.trends.add(chunk)
+
+    def add_earlier(self, totals: Totals) -> None:
+        """Add sums from before the period, either by table or by cell."""
+        self.recent.add(totals, as_region=True)
+        self.trends.add(totals)
 
     @property
     def has_services(self) -> bool:

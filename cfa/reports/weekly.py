@@ -78,7 +78,9 @@ class WeeklyReports:
         folder = self._config.reports_dir / week.name
         if (edition := await asyncio.to_thread(read_edition, folder)) is None:
             since = incidents_needed_from(week, self._clock())
-            incidents = await load_incidents(self._store, self._config.inventory, since, week.end)
+            incidents = await load_incidents(
+                self._store, self._config.inventory, since, week.end, titled_from=week.start
+            )
             await run_in_child("publish", self._config, week, incidents, self._clock(), folder)
             if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")

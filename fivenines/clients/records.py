@@ -5,6 +5,7 @@ Nothing is written or locked, so the files can be read while ``fivenines up`` ru
 
 import asyncio
 import contextlib
+import math
 import sqlite3
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
@@ -118,7 +119,12 @@ class Records:
             )
         if isinstance(self.incidents, Path):
             return await asyncio.to_thread(
-                read_incidents, self.incidents, self.config.inventory, start, end, titled=titled
+                read_incidents,
+                self.incidents,
+                self.config.inventory,
+                start,
+                end,
+                titled_from=0.0 if titled else math.inf,
             )
         return await fetch_incidents(self.incidents, start, end, AlarmEngineClient.from_config(self.config).headers)
 

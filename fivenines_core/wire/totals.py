@@ -11,6 +11,7 @@ in which each column is base64 of deflated little-endian 64-bit integers.
 import zlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Self
 
 import msgspec
@@ -100,7 +101,7 @@ class Totals:
         """Encode the totals as JSON with compressed columns."""
         columns = {"key": self.key, "start": self.start, "version": self.version}
         columns |= dict(zip(KINDS[self.kind], self.counts, strict=True))
-        packed = {name: zlib.compress(column.astype("<i8").tobytes(), 1) for name, column in columns.items()}
+        packed = {name: _pack(column) if column.any() else _pack_zeros(len(column)) for name, column in columns.items()}
         return msgspec.json.encode(_EncodedTotals(self.kind, self.keys, packed))
 
     @classmethod
@@ -124,6 +125,16 @@ class Totals:
         return type(self)(
             self.kind, self.keys, self.key[rows], self.start[rows], self.version[rows], self.counts[:, rows]
         )
+
+
+def _pack(column: Ints) -> bytes:
+    return zlib.compress(column.astype("<i8").tobytes(), 1)
+
+
+@lru_cache(maxsize=1)
+def _pack_zeros(length: int) -> bytes:
+    """Pack a column of zeros only once: most outcomes and latency buckets never occur."""
+    return _pack(np.zeros(length, dtype=np.int64))
 
 
 def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:

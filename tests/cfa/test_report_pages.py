@@ -10,6 +10,7 @@ import duckdb
 import pytest
 
 from cfa.reports.build import ReportTerms, build_report
+from cfa.reports.edition import KEPT_WEEKS, delete_old_editions
 from cfa.reports.files import write_report
 from cfa.reports.layout import build_headlines, describe_failures, mail_facts, one_line_summary
 from cfa.reports.model import Report
@@ -142,3 +143,22 @@ def test_csv_columns_keep_their_positions(tmp_path: Path) -> None:
     write_report(tables([]), ["csv"], tmp_path)
     for table, header in headers.items():
         assert (tmp_path / f"fivenines-2026-W50-{table}.csv").read_text(encoding="utf-8-sig").startswith(header)
+
+
+@pytest.mark.slow
+def test_a_short_report_has_pages_for_the_worst_services_and_lists_all() -> None:
+    page = render(sample("shop", "payments"), max_services=1)
+    assert re.findall(r'href="#(page-\d)">(\w+)', page) == [("page-0", "payments")]
+    assert re.findall(r'id="(page-\d)"', page) == ["page-0"]
+    assert page.count('class="trend"') == 1
+    assert "<strong>shop</strong>" in page
+    assert "The HTML report has 1 more." in page
+
+
+def test_only_the_oldest_weeks_are_deleted(tmp_path: Path) -> None:
+    weeks = [week.name for week in WEEK.weeks(KEPT_WEEKS + 2)]
+    for name in (*weeks, "0-mine"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "mail.txt").touch()
+    delete_old_editions(tmp_path)
+    assert sorted(folder.name for folder in tmp_path.iterdir()) == ["0-mine", *weeks[2:]]
