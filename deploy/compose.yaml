@@ -19,24 +19,37 @@ services:
     volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro, ./secrets:/etc/fivenines/secrets:ro, collector:/var/lib/fivenines]
     ports: ["127.0.0.1:8081:8081"]
     healthcheck:
-      test: [CMD, python, -c, "import urllib.request as u; u.urlopen('http://127.0.0.1:8081/ready', timeout=2)"]
+      test: [CMD, python, -c, "import urllib.request as u; u.build_opener(u.ProxyHandler({})).open('http://127.0.0.1:8081/healthz', timeout=5)"]
       interval: 5s
+      start_period: 2m
   cfa:
     <<: *part
     command: [cfa, run, --config, /etc/fivenines/fivenines.yaml]
     volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro, ./secrets:/etc/fivenines/secrets:ro, cfa:/var/lib/fivenines]
     depends_on: {collector: {condition: service_healthy}}
+    healthcheck:
+      test: [CMD, python, -c, "import urllib.request as u; u.build_opener(u.ProxyHandler({})).open('http://127.0.0.1:8082/healthz', timeout=5)"]
+      interval: 5s
+      start_period: 2m
   console:
     <<: *part
     command: [console, run, --config, /etc/fivenines/fivenines.yaml]
     volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro, ./secrets:/etc/fivenines/secrets:ro]
     ports: ["127.0.0.1:8080:8080"]
     depends_on: [cfa]
+    healthcheck:
+      test: [CMD, python, -c, "import urllib.request as u; u.build_opener(u.ProxyHandler({})).open('http://127.0.0.1:8080/healthz', timeout=5)"]
+      interval: 5s
+      start_period: 2m
   canary-az1: &canary
     <<: *part
     command: [canary, run, --zone, az1, --config, /etc/fivenines/fivenines.yaml]
     volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro, ./secrets:/etc/fivenines/secrets:ro, canary-az1:/var/lib/fivenines]
     depends_on: {collector: {condition: service_healthy}}
+    healthcheck:
+      test: [CMD, python, -c, "import urllib.request as u; u.build_opener(u.ProxyHandler({})).open('http://127.0.0.1:8091/healthz', timeout=5)"]
+      interval: 5s
+      start_period: 2m
   canary-az2:
     <<: *canary
     command: [canary, run, --zone, az2, --config, /etc/fivenines/fivenines.yaml]

@@ -49,7 +49,7 @@ class HealthPort:
 
     def _response(self, method: bytes, path: bytes) -> bytes:
         status, kind, body = HTTPStatus.OK, "text/plain", b"ok\n"
-        if method not in (b"GET", b"HEAD") or path not in (b"/live", b"/ready", b"/metrics"):
+        if method not in (b"GET", b"HEAD") or path not in (b"/live", b"/healthz", b"/ready", b"/metrics"):
             status, body = HTTPStatus.NOT_FOUND, b"use GET /live, /ready or /metrics\n"
         elif path == b"/metrics":
             kind, body = CONTENT_TYPE_LATEST, generate_latest(self._registry)

@@ -37,7 +37,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [canary, run, --zone, az1, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: admin, containerPort: 8091}]
-          readinessProbe: {httpGet: {path: /ready, port: admin}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -82,7 +82,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [canary, run, --zone, az2, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: admin, containerPort: 8091}]
-          readinessProbe: {httpGet: {path: /ready, port: admin}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -127,7 +127,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [canary, run, --zone, az3, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: admin, containerPort: 8091}]
-          readinessProbe: {httpGet: {path: /ready, port: admin}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

@@ -25,8 +25,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [cfa, run, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: http, containerPort: 8082}]
-          # Not /ready, which waits for all canaries: the console must be able to show who is missing.
-          readinessProbe: {tcpSocket: {port: http}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

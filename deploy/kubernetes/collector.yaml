@@ -25,7 +25,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [collector, run, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: http, containerPort: 8081}]
-          readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

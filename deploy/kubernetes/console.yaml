@@ -23,7 +23,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [console, run, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: http, containerPort: 8080}]
-          readinessProbe: {httpGet: {path: /api/health, port: http}, periodSeconds: 5}
+          readinessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: config, mountPath: /etc/fivenines}

@@ -20,6 +20,7 @@ from fivenines.commands.options import load_config_or_exit, print_warnings, requ
 from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.systemd import SystemdNotifier
 
 Running = TypeVar("Running")
 
@@ -58,19 +59,20 @@ async def run_in_foreground(
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(signal_number, on_signal)
     reloader.catch_sighup()
-    since = time.time()
+    since, systemd = time.time(), SystemdNotifier()
 
     with contextlib.suppress(asyncio.CancelledError):
         async with running as instance:
             started = True
             greet(instance)
             sys.stdout.flush()
-            if quiet or not sys.stdout.isatty():
-                await _print_incident_changes(reloader, since, stop)
-            else:
-                from fivenines.commands.live_status import show_live_status  # noqa: PLC0415 - 3 MB
+            with systemd.ready():
+                if quiet or not sys.stdout.isatty():
+                    await _print_incident_changes(reloader, since, stop)
+                else:
+                    from fivenines.commands.live_status import show_live_status  # noqa: PLC0415 - 3 MB
 
-                await show_live_status(reloader, stop)
+                    await show_live_status(reloader, stop)
             print_progress("stopping")
     print_progress("stopped; nothing is left running")
 

@@ -20,10 +20,13 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from fivenines_core.io.access import READ_METHODS
-from fivenines_core.io.responses import RequestRejected
+from fivenines_core.io.responses import RequestRejected, json_response
 
 logger = logging.getLogger("fivenines")
 
+SERVING_PATH = "/healthz"
+"""Every listener responds here with 200, for orchestrators. A component is needed most when its peers, its disk or the
+monitored services fail, so none of these may take it out of service."""
 KEEPALIVE_SECONDS = 75.0
 LONG_READ_SECONDS = 1.0
 """A GET or HEAD that takes longer is a long poll or has a slow client. It may be evicted if no connection is idle."""
@@ -93,6 +96,16 @@ async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[
     return sockets
 
 
+@web.middleware
+async def _report_serving(request: web.Request, handler: Handler) -> web.StreamResponse:
+    """Respond to :data:`SERVING_PATH` before the application's own tokens and limits apply."""
+    if request.path != SERVING_PATH or request.method not in READ_METHODS:
+        return await handler(request)
+    response = json_response({"serving": True})
+    response.force_close()  # a client without a token holds no connection
+    return response
+
+
 class _Connection(web.RequestHandler):
     """An aiohttp connection that tracks its current ``request`` and ``since`` when it has been idle or busy."""
 
@@ -155,7 +168,7 @@ class _Listener:
         self.loop = asyncio.get_running_loop()
         self.connections: set[_Connection] = set()
         self._opening: set[asyncio.Task[None]] = set()
-        app.middlewares.insert(0, self._track)
+        app.middlewares[:0] = [self._track, _report_serving]
         app.on_response_prepare.append(self._add_headers)
         self.runner = web.AppRunner(app, shutdown_timeout=1.0, handler_cancellation=options.cancel_on_hangup)
 

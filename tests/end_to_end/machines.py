@@ -32,16 +32,34 @@ as_user() {
     echo "$as"
 }
 runuser() { $(as_user $2 $(id -g $2)) "${@:4}"; }
+START_AND_WAIT_FOR_READY='
+import os, socket, subprocess, sys
+with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, open(sys.argv[1] + ".log", "a") as log:
+    manager.bind("\0notify")
+    manager.settimeout(150)
+    unit = subprocess.Popen(sys.argv[2:], stdout=log, stderr=log, env=os.environ | {"NOTIFY_SOCKET": "@notify"})
+    with open(sys.argv[1] + ".pid", "w") as file:
+        print(unit.pid, file=file)
+    assert manager.recv(100) == b"READY=1"
+'
 systemctl() {  # runs the unit's own command line as the unit's user
     for unit in "$@"; do
-        [[ $unit == fivenines-* ]] || continue
+        [[ $unit == fivenines* ]] || continue
         value() { sed -n "s/%i/${unit#*@}/; s/^$1=//p" "/etc/systemd/system/${unit/@*/@}.service"; }
         user=$(value User)
         [ "$(value DynamicUser)" != yes ] || user=nobody
-        as="env -C $(value WorkingDirectory) $(value EnvironmentFile | xargs -r cat) $(as_user $user $(id -g $user))"
+        as="env -C $(value WorkingDirectory) $(value EnvironmentFile | sed s/^-// | xargs -r cat 2> /dev/null || true) $(as_user $user $(id -g $user))"
         install -d -o $user -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
         case $1 in
-            enable) $as $(value ExecStart) > "$OWN/$unit.log" 2>&1 & echo $! > "$OWN/$unit.pid" ;;
+            stop | restart)
+                kill $(cat "$OWN/$unit.pid")
+                while grep -qs 'State:.[^Z]' /proc/$(cat "$OWN/$unit.pid")/status; do sleep 0.1; done ;;&
+            enable | start | restart)
+                if [ "$(value Type)" = notify ]; then
+                    python -c "$START_AND_WAIT_FOR_READY" "$OWN/$unit" $as $(value ExecStart)
+                else
+                    $as $(value ExecStart) > "$OWN/$unit.log" 2>&1 & echo $! > "$OWN/$unit.pid"
+                fi ;;
             reload) MAINPID=$(cat "$OWN/$unit.pid") $as sh -c "$(value ExecReload)" ;;
         esac
     done
@@ -64,8 +82,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 
     def do_POST(self):
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        os.write(1, json.dumps(body | {"from": self.client_address[0]}).encode() + b"\\n")
+        if body := self.rfile.read(int(self.headers.get("Content-Length", 0))):  # a heartbeat has none
+            os.write(1, json.dumps(json.loads(body) | {"from": self.client_address[0]}).encode() + b"\\n")
         self.do_GET()
 
 http.server.ThreadingHTTPServer.request_queue_size = 128

@@ -20,6 +20,7 @@ pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 PAGE = "guide/locations.md"
 IMAGE = dict(re.findall(r"^(ENTRYPOINT|USER|WORKDIR) (.*)", (ROOT / "deploy/Dockerfile").read_text(), re.MULTILINE))
 ENTRYPOINT = json.loads(IMAGE["ENTRYPOINT"])
+INSTALL = "install -d /opt/fivenines; cp -a ../deploy /opt/fivenines\n"
 AS_USER = f"$(as_user {IMAGE['USER']} {IMAGE['USER']})"
 
 
@@ -67,6 +68,7 @@ def test_compose_needs_one_command_and_survives_a_restart(tmp_path: Path) -> Non
             start(canary)
         wait_until_all_probe(world, centre, canaries)
         assert world.run("curl -sf centre:8080/api/health")
+        canaries[0].run(shlex.join(services["az1"]["healthcheck"]["test"][1:]))
 
         tokens = {file.name: file.read_text() for file in (folder / "tokens").iterdir()}
         centre.run("kill $(pgrep -P $(cat container.pid))")  # as `docker stop` does
@@ -102,7 +104,8 @@ def test_kubernetes_canaries_start_from_their_secrets(tmp_path: Path) -> None:
         until(lambda: machine.run(f"ss -Hlnt sport = {url.partition(':')[2]}"))
         for probe in (container.get(kind, {}).get("httpGet") for kind in ("readinessProbe", "livenessProbe")):
             if probe:
-                world.run(f"curl -sSf --retry 60 --retry-delay 1 {url}{probe['path']}")
+                scheme = probe.get("scheme", "HTTP").lower()  # the kubelet does not verify certificates
+                world.run(f"curl -sSfk --retry 60 --retry-delay 1 {scheme}://{url}{probe['path']}")
         return inside
 
     with network(tmp_path, "centre", "az1", "az2", "az3") as (world, centre, *canaries):
@@ -124,15 +127,13 @@ def test_kubernetes_canaries_start_from_their_secrets(tmp_path: Path) -> None:
 
 def test_the_units_run_a_centre_and_a_canary(tmp_path: Path) -> None:
     copy_deploy(tmp_path)
-    install = (
-        "install -d /opt/fivenines; cp -a ../deploy /opt/fivenines\n"
-        + blocks("guide/deploy.md", "Install for systemd")[0]
-    )
+    install = INSTALL + blocks("reference/deploy.md", "Install for systemd")[0]
+    start = blocks("guide/operating.md", "Start at boot")[0]
     on_centre, on_canary = blocks(PAGE, "systemd")
     with network(tmp_path, "mon", "az1") as (world, centre, canary):
-        (token,) = re.findall(r"--token (\S+)", centre.run(install + on_centre))
+        (token,) = re.findall(r"--token (\S+)", centre.run(install + start + on_centre))
         until(lambda: centre.run("ss -Hlnt sport = 8443"))
         canary.run(install + on_canary.replace("=TOKEN", f"={token}"))
         wait_until_all_probe(world, centre, [canary])
         change = "echo 'defaults: {every: 1s}' >> /etc/fivenines/fivenines.yaml\n"
-        assert "reloaded" in centre.run(change + "systemctl reload fivenines-centre")
+        assert "reloaded" in centre.run(change + "systemctl reload fivenines")

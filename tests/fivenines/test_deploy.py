@@ -15,12 +15,14 @@ from typer.testing import CliRunner
 
 from fivenines.cli import app
 from fivenines.config import load
+from fivenines_core.io.listener import SERVING_PATH
 from tests.dashboards.peers import program
 
 ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"
 DOCS = ROOT / "docs" / "reference" / "shared-file.md"
-PAGES = [DOCS, ROOT / "docs/reference/prometheus.md", ROOT / "docs/guide/locations.md"]
+OPERATING = ROOT / "docs/guide/operating.md"
+PAGES = [DOCS, ROOT / "docs/reference/prometheus.md", ROOT / "docs/guide/locations.md", OPERATING]
 UNITS = sorted((DEPLOY / "systemd").glob("*.service"))
 MANIFESTS = [
     document
@@ -130,6 +132,15 @@ def test_prometheus_keeps_more_than_a_month_in_its_volume(file: Path) -> None:
     options = dict(option.partition("=")[::2] for option in service["command"])
     assert int(options["--storage.tsdb.retention.time"].removesuffix("d")) > 31
     assert f"prometheus:{options['--storage.tsdb.path']}" in service["volumes"]
+
+
+def test_every_container_is_checked_by_the_route_that_only_means_serving() -> None:
+    for container in (one for document in MANIFESTS + JOINED_MANIFESTS for one in containers(document)):
+        probes = [container["readinessProbe"], container.get("livenessProbe", container["readinessProbe"])]
+        assert [probe["httpGet"]["path"] for probe in probes] == [SERVING_PATH] * 2
+    for file in COMPOSE_FILES:
+        for service in yaml.safe_load(file.read_text())["services"].values():
+            assert service["image"] != "fivenines" or SERVING_PATH in service["healthcheck"]["test"][-1]
 
 
 def test_each_joined_canary_has_its_own_zone_and_token() -> None:

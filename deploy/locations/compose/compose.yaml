@@ -15,7 +15,11 @@ x-fivenines: &fivenines
 
 x-canary: &canary
   <<: *fivenines
-  command: [join]
+  command: [join, --health-port, "127.0.0.1:8091"]
+  healthcheck:
+    test: [CMD, python, -c, "import urllib.request as u; u.build_opener(u.ProxyHandler({})).open('http://127.0.0.1:8091/healthz', timeout=5)"]
+    interval: 5s
+    start_period: 2m
   depends_on: {centre: {condition: service_healthy}}
 
 services:
@@ -35,7 +39,7 @@ services:
     volumes: [./config:/etc/fivenines:ro, centre:/var/lib/fivenines, tokens:/var/lib/fivenines-tokens]
     ports: ["127.0.0.1:8080:8080", "8443:8443"]   # the console; the port for canaries on other machines
     healthcheck:
-      test: [CMD, python, -c, "import urllib.request as u; u.urlopen('http://127.0.0.1:8081/ready', timeout=2)"]
+      test: [CMD, python, -c, "import urllib.request as u; u.build_opener(u.ProxyHandler({})).open('http://127.0.0.1:8080/healthz', timeout=5)"]
       interval: 5s
       start_period: 2m
   az1:

@@ -35,8 +35,8 @@ spec:
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
             - {name: FIVENINES_HEALTH_PORT, value: "8091"}
           ports: [{name: health, containerPort: 8091}]
-          readinessProbe: {httpGet: {path: /ready, port: health}, periodSeconds: 5}
-          livenessProbe: {httpGet: {path: /live, port: health}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: health}, timeoutSeconds: 5, failureThreshold: 6}
           resources: {requests: {cpu: 100m, memory: 96Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -76,8 +76,8 @@ spec:
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
             - {name: FIVENINES_HEALTH_PORT, value: "8091"}
           ports: [{name: health, containerPort: 8091}]
-          readinessProbe: {httpGet: {path: /ready, port: health}, periodSeconds: 5}
-          livenessProbe: {httpGet: {path: /live, port: health}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: health}, timeoutSeconds: 5, failureThreshold: 6}
           resources: {requests: {cpu: 100m, memory: 96Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -117,8 +117,8 @@ spec:
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
             - {name: FIVENINES_HEALTH_PORT, value: "8091"}
           ports: [{name: health, containerPort: 8091}]
-          readinessProbe: {httpGet: {path: /ready, port: health}, periodSeconds: 5}
-          livenessProbe: {httpGet: {path: /live, port: health}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: health}, timeoutSeconds: 5, failureThreshold: 6}
           resources: {requests: {cpu: 100m, memory: 96Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

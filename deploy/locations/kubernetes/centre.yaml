@@ -32,7 +32,7 @@ spec:
           args: [up, --listen, "0.0.0.0:8443"]
           workingDir: /etc/fivenines
           ports: [{name: canaries, containerPort: 8443}]
-          readinessProbe: {tcpSocket: {port: canaries}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /healthz, port: canaries, scheme: HTTPS}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

@@ -1,4 +1,4 @@
-# /etc/fivenines/fivenines.yaml for fivenines-centre.service. After a change: systemctl reload fivenines-centre
+# /etc/fivenines/fivenines.yaml for `fivenines up` under systemd or in a container (docs/guide/operating.md).
 state_dir: /var/lib/fivenines
 
 services:
