@@ -79,7 +79,7 @@ class RollingWindows:
         self._columns: NDArray[np.intp] = np.zeros((self.capacity, 2, KINDS), np.intp)
         self._columns_used = 1
 
-    def _columns_for(self, nodes: NDArray[np.intp] | slice, needed: NDArray[np.bool_]) -> NDArray[np.intp]:
+    def _columns_for(self, nodes: NDArray[np.intp] | slice, needed: NDArray[np.bool_] | np.bool_) -> NDArray[np.intp]:
         """Return the ``[row, side, kind]`` columns of ``nodes``, adding those that are ``needed``; rings may move."""
         columns = self._columns[nodes]
         missing = needed & (columns == 0)
