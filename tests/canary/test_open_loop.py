@@ -66,3 +66,19 @@ async def test_nothing_starts_once_the_loop_is_cancelled() -> None:
     with pytest.raises(asyncio.CancelledError):
         await running
     assert len(started) == before
+
+
+async def test_a_loop_that_is_behind_starts_only_the_newest_probes() -> None:
+    """The others are reported as missed."""
+    started: list[Tick] = []
+    missed: list[Missed] = []
+    phases = [index / len(CELLS) for index in range(len(CELLS))]
+    behind = Schedule(CELLS, phases, cadence_seconds=600, max_lateness_seconds=600, origin=0.0, start=monotonic() - 300)
+    loop = OpenLoop([behind], prepare=lambda tick: tick, start=started.append, missed=missed.append, max_burst=5)
+    running = asyncio.create_task(loop.run())
+    await asyncio.sleep(0)
+    running.cancel()
+    await asyncio.wait([running])
+    assert 4 <= len(started) <= 5  # the newest may not be due yet
+    assert len(missed) >= 15
+    assert max(each.intended for each in missed) < started[0].intended
