@@ -32,7 +32,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals, merge_totals
 
 DAY_SECONDS = 86400
-CHUNK_BYTES = 24_000_000
+CHUNK_BYTES = 10_000_000
 """The size of the sums that one read should return. They are copied a few times, here and in the collector."""
 READ_AHEAD = 1
 """The days that are being read while one is summed."""

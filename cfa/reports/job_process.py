@@ -6,14 +6,11 @@ evaluation, and its memory would not be released.
 
 import asyncio
 import contextlib
-import os
 import pickle
 import sys
 from asyncio.subprocess import PIPE
 
 JOB_TIMEOUT_SECONDS = 1800.0
-NICENESS = 10
-"""Added to the engine's own. At 10, a job gets a tenth of a core that something else wants too."""
 
 
 class ReportFailed(OSError):
@@ -21,11 +18,9 @@ class ReportFailed(OSError):
 
 
 async def run_in_child(job: str, *arguments: object, program: str = "cfa.reports.jobs") -> bytes:
-    """Run a job at low priority and return its output, or raise :class:`ReportFailed`. Cancelling kills the process."""
+    """Run a job and return its standard output, or raise :class:`ReportFailed`. Cancelling kills the process."""
     command = (sys.executable, "-P", "-m", program, job)
     child = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE, stderr=PIPE)
-    with contextlib.suppress(OSError):  # from here, so that it also covers the child's imports
-        os.setpriority(os.PRIO_PROCESS, child.pid, os.getpriority(os.PRIO_PROCESS, 0) + NICENESS)
     try:
         output, errors = await asyncio.wait_for(child.communicate(pickle.dumps(arguments)), JOB_TIMEOUT_SECONDS)
     except TimeoutError:

@@ -88,7 +88,7 @@ def main(job: str) -> None:
     """Run one job with the pickled arguments from standard input."""
     os.nice(NICENESS)
     gc.freeze()
-    gc.set_threshold(50_000)  # a report builds many objects that live to its end
+    gc.set_threshold(20_000)  # a report builds many objects that live to its end
     jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "publish": publish, "copy": copy}
     try:
         jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent

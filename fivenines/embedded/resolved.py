@@ -34,7 +34,9 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
         _write_private(state_dir / VARIABLES, json.dumps({"values": origin.variables, "secrets": origin.secrets}))
     else:
         (state_dir / VARIABLES).unlink(missing_ok=True)
-    _write_private(state_dir / RESOLVED, msgspec.json.format(json.dumps(escape_variables(values), ensure_ascii=False), indent=1))
+    _write_private(
+        state_dir / RESOLVED, msgspec.json.format(json.dumps(escape_variables(values), ensure_ascii=False), indent=1)
+    )
     _write_private(state_dir / GIVEN, _serialize(given))
     if given.services:  # the demo may have several regions
         _write_private(state_dir / RUNNING, msgspec.json.encode(_running(given, resolved)).decode())

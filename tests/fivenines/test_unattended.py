@@ -73,6 +73,7 @@ class Flaky(ComponentTasks):
 
     async def run(self, _component, _config, ready):
         """Become ready unless an error waits, and fail with the next error."""
+
         async def fail():
             raise await self.errors.get()
 
