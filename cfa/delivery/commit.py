@@ -74,9 +74,8 @@ class Committer:
             message = event.incident.summary if is_internal else event.reason
             logger.log(level, "%s %s: %s (%s)", event.incident.id, event.event, event.incident.severity, message)
         notifications = tuple(notification for event in events for notification in self.plan(event))
-        return replace(
-            build_state(), incidents=tuple((event.at, event.incident) for event in events), notifications=notifications
-        )
+        state, changed = build_state(), tuple((event.at, event.incident) for event in events)
+        return replace(state, incidents=state.incidents + changed, notifications=notifications)
 
     async def _write(self, work: Callable[[], int]) -> int:
         while True:

@@ -116,8 +116,6 @@ class Engine:
         self._has_step_failed = False
         self.missed_entries = asyncio.Event()
         """Set when the statistics may lack results that are no longer in the feed."""
-        if self._merged_feed is not None:
-            self._merged_feed.on_missed_entries = self.missed_entries.set
         self._orphans_closed = False
         self._committed_cursor = 0
         """The cursor that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
@@ -165,6 +163,7 @@ class Engine:
         engine.evaluator.jobs.load_newer(await store.run(store.job_states, config.jobs))
         engine._committed_cursor = await store.run(store.committed_cursor)
         if engine._merged_feed is not None:
+            engine._merged_feed.on_missed_entries = engine.missed_entries.set
             engine._merged_feed.resume(engine.cursor, engine._received_at)
         engine._actions.load_for_replay(await store.run(store.actions_after, engine.evaluator.triage.applied))
         return engine
@@ -446,10 +445,10 @@ class Engine:
     async def _restore_lost_rows(self) -> None:
         """After the database was repaired, store again what the evaluator knows."""
         self._repairs = self._store.repairs
+        # Dated at their opening, they replace no newer row.
         incidents = tuple((incident.opened_at, incident) for incident in self.evaluator.incidents())
         jobs = {name: job.state for name, job in self.evaluator.jobs.jobs.items()}
-        await self._store.run(self._store.apply, Commit(incidents=incidents, jobs=jobs), self._clock())
-        await self._save([], snapshot=True)
+        await self._committer.commit([], lambda: replace(self._build_commit(True), incidents=incidents, jobs=jobs))
 
     async def _close_orphans(self) -> None:
         """Close and notify stored open incidents that the evaluator does not know because its snapshots were lost."""

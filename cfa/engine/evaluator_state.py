@@ -19,7 +19,6 @@ from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
-from cfa.detectors.faults import FaultBarrier
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.rules.archive import StalledArchiveDetector
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
@@ -37,6 +36,7 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
+from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.subject import service_of
 
 

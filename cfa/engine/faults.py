@@ -17,7 +17,7 @@ MAX_TRACEBACKS = 5
 
 
 class FaultReporter:
-    """The handler of a :class:`cfa.detectors.faults.FaultBarrier`."""
+    """The handler of a :class:`fivenines_core.model.fault_barrier.FaultBarrier`."""
 
     def __init__(self, board: TroubleBoard, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._board, self._monotonic = board, monotonic

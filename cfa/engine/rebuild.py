@@ -88,4 +88,4 @@ class StatisticsRebuilder:
                 for ledger in self._ledgers:
                     rows = await ledger.canary_intervals(start, start + INTERVAL_SECONDS)
                     counts.add_paths(evaluator.config.inventory.renames.series(row.series) for row in rows)
-            counts.apply(totals)
+            counts.overwrite(totals)

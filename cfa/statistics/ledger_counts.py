@@ -39,8 +39,8 @@ class LedgerCounts:
                 self._statistics.cube.path_index(path_of(series))
         self._statistics.reserve()
 
-    def apply(self, totals: Totals) -> None:
-        """Replace the windows' counts by totals that cover whole hours. Applying them twice changes nothing."""
+    def overwrite(self, totals: Totals) -> None:
+        """Replace the windows' counts by totals that cover whole hours. Doing it twice changes nothing."""
         cube = self._statistics.cube
         by_kind = np.zeros((len(totals.key), KINDS), np.int64)
         for outcome, column in zip(OUTCOMES, totals.counts, strict=True):

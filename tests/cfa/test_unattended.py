@@ -26,7 +26,7 @@ from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.checks.story import Probe, Story
 from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
-from tests.cfa.test_engine import Killed, ListFeed
+from tests.cfa.test_engine import Killed, ListFeed, live_once, told
 
 
 async def test_at_rest_only_a_snapshot_is_committed_now_and_then(tmp_path, monkeypatch):
@@ -121,3 +121,17 @@ def test_a_long_timeline_keeps_its_start_its_end_and_what_operators_wrote():
         ).incident
     assert len(current.timeline) == MAX_ENTRIES
     assert {0, 50, 2 * MAX_ENTRIES - 1} <= {each.at for each in current.timeline}
+
+
+async def test_after_a_repair_an_open_page_is_stored_again_and_not_repeated(tmp_path):
+    path, entries = tmp_path / "cfa.sqlite", [entry(1, "trigger", "one"), entry(2)]
+    with StateStore(path) as store:
+        await live_once(store, ListFeed(entries[:1]))
+        (page,) = store._db.execute("SELECT rootpage FROM sqlite_master WHERE name = 'incidents'").fetchone()
+    with path.open("r+b") as file:
+        file.seek((page - 1) * 4096)
+        file.write(bytes(4096))
+    with StateStore(path) as store:
+        assert store.open_incidents() == []
+        await live_once(store, ListFeed(entries))
+        assert ([each.id for each in store.open_incidents()], told(store)) == (["i-one"], [("i-one", "trigger", 1)])

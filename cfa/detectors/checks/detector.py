@@ -13,10 +13,10 @@ from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
-from cfa.detectors.faults import FaultBarrier
 from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
+from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.placement import IsGone, Placement
 from fivenines_core.model.subject import Subject, subject_of
