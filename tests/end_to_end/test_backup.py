@@ -60,6 +60,7 @@ class Installation:
         folder.mkdir()
 
     def configure(self, other_services=0, **settings):
+        """Write the file, with more services that stay healthy."""
         names = ["shop", *(f"service{number}" for number in range(other_services))]
         settings |= {part: {"port": port} for part, port in self.ports.items()}
         settings["canary"] = {"admin_ports": {"local": self.ports["canary"]}}
@@ -70,25 +71,30 @@ class Installation:
         (self.folder / "fivenines.yaml").write_text(json.dumps(settings))
 
     def get(self, part, path):
+        """Return the JSON of a component's route."""
         token = (self.folder / ".fivenines/secrets/collector_token").read_text()
         headers = {"Authorization": f"Bearer {token}"} if part == "collector" else {}
         with urlopen(Request(f"http://127.0.0.1:{self.ports[part]}{path}", headers=headers), timeout=60) as response:
             return json.load(response)
 
     def last_result_at(self, location):
+        """Return when the ledger last received a batch from the location, or 0."""
         self.get("collector", "/v1/unobserved?start=0&end=1")  # a query makes the collector commit
         query = "SELECT coalesce(max(last_at), 0) FROM senders WHERE host LIKE ?"
         return scalar(self.folder / ".fivenines/collector/ledger.db", query, f"{location}%")
 
     def notifications(self, kind, scope=("service", "shop")):
+        """Return the webhook's notifications of one kind about one scope."""
         bodies = (body for _, body in self.hook.posts if body["notify"] == kind)
         return [body for body in bodies if scope in body["incident"]["scope"].items()]
 
     def shop_incidents(self):
+        """Return the open and closed incidents of the shop."""
         incidents = self.get("cfa", "/v1/incidents")["incidents"]
         return [incident for incident in incidents if incident["scope"] == {"service": "shop"}]
 
     def begin_acknowledged_outage(self):
+        """Break the shop, acknowledge its page, and return the incident's id."""
         self.shop.is_down = True
         until(lambda: self.notifications("trigger"))
         (incident,) = self.shop_incidents()
@@ -96,6 +102,7 @@ class Installation:
         return incident["id"]
 
     def assert_one_page(self, incident_id, *, await_resolution):
+        """Check that the incident is still open and acknowledged after more failures; then repair the shop."""
         failures = len(self.shop.failures)
         until(lambda: len(self.shop.failures) > failures + 3)
         (incident,) = self.shop_incidents()

@@ -15,19 +15,24 @@ DAY = 86400
 
 
 class World:
+    """A schedule in virtual time."""
+
     def __init__(self, folder):
         self.folder, self.now, self.runs, self.outcome = folder, 10.0 * DAY, 0, Outcome("somewhere")
         self.configure("{to: /backups, every: 24h}")
         self.restart()
 
     def configure(self, backup):
+        """Change the setting, as a reload does."""
         self.config = parse(f"state_dir: {self.folder}\nbackup: {backup}", "fivenines.yaml")
 
     def restart(self):
+        """Start a new process on the same folder."""
         TROUBLES.reset()
         self.schedule = BackupSchedule(lambda: self.config, self.job, lambda: self.now)
 
     async def job(self, _config):
+        """Count the run, and end as ``outcome`` says."""
         self.runs += 1
         if isinstance(self.outcome, Exception):
             raise self.outcome
