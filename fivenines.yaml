@@ -267,6 +267,8 @@ collector:
   late_seconds: 604800.0
   # How long the details of failed attempts are kept; their counts are kept longer.
   failure_retention_seconds: 2592000.0
+  # The space for these details; beyond it, repeats of the same failure are thinned out.
+  failure_bytes_max: 24000000
   # Receive batches from a NATS stream as well as over HTTP (docs/reference/collectors.md).
   jetstream: null
   # How long counts, unobserved probes and health reports are kept.

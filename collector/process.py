@@ -5,6 +5,8 @@ import time
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import aiohttp
@@ -24,10 +26,12 @@ from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Submission
 from collector.ledger.housekeeping import Housekeeper
 from collector.ledger.ledger import Ledger
+from collector.ledger.upkeep import FileUpkeep
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from collector.scrape.scraper import Scraper
 from collector.scrape.server_outcomes import ServerOutcomeJoiner
+from fivenines_core.io import disk_watch
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -70,12 +74,13 @@ class Ports:
     """The collector's external dependencies, which a simulation replaces. Threads are left to the event loop.
 
     ``clock`` returns UTC seconds; ``session`` creates the HTTP client for requests to servers; ``listen`` accepts
-    connections for the duration of its ``async with`` block.
+    connections for the duration of its ``async with`` block; ``watch_disk`` warns before the disk is full.
     """
 
     clock: Callable[[], float] = time.time
     session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession
     listen: Callable[[Collector], AbstractAsyncContextManager[None]] = _listen_http
+    watch_disk: Callable[[Path, str], Coroutine[Any, Any, None]] = disk_watch.watch_disk
 
 
 async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports: Ports | None = None) -> None:
@@ -102,9 +107,9 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
 def build(config: CollectorConfig, ports: Ports) -> Collector:
     """Create and wire all components without starting any. Call it on the loop, and close the result afterwards."""
     clock, access = ports.clock, load_access(config)
-    ledger = Ledger(config.data_dir)
+    ledger = Ledger(config.data_dir, clock)
     history = _open_history_if_enabled(config)
-    writer, reader = LedgerWriter(ledger, clock=clock), LedgerReader(config.data_dir, history)
+    writer, reader = LedgerWriter(ledger, clock=clock), LedgerReader(config.data_dir, history, ledger.feed_tail)
     registry = CollectorRegistry()
     metrics = Metrics(registry)
     confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
@@ -117,8 +122,8 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     writer.status.on_stored = _combine_listeners(
         joiner.on_stored, confirmations.on_stored, *([totals_collector.record] if totals_collector else [])
     )
-    housekeeper = Housekeeper(config, writer, metrics, clock=clock)
-    tasks = [counters.run, scraper.run, joiner.run, customers.run, housekeeper.run]
+    tasks = [counters.run, scraper.run, joiner.run, customers.run, Housekeeper(config, writer, metrics, clock=clock).run]
+    tasks += [FileUpkeep(ledger, writer, clock).run, partial(ports.watch_disk, config.data_dir, "collector")]
     if history is not None:
         from collector.history.retention import HistoryMaintainer  # noqa: PLC0415 (loaded with the history)
 

@@ -21,7 +21,7 @@ REMEMBERED_MAX = 1_000
 class BacklogQueue:
     """Passes bodies to ``ingest`` in their order of arrival, a few at a time."""
 
-    def __init__(self, ingest: Callable[[bytes], Awaitable[Stored | Duplicate]]) -> None:
+    def __init__(self, ingest: Callable[[bytes, bool], Awaitable[Stored | Duplicate]]) -> None:
         self._ingest = ingest
         self._slots = asyncio.Semaphore(CONCURRENT_MAX)
         self._queued_bytes = 0
@@ -29,9 +29,9 @@ class BacklogQueue:
         """The task of each queued body, by its digest. It outlives a request whose sender hangs up."""
         self._stored: deque[bytes] = deque(maxlen=REMEMBERED_MAX)
 
-    async def ingest(self, body: bytes) -> Stored | Duplicate:
-        """Store a batch when its turn comes, durable on return; raises :class:`RejectedError`."""
-        digest = hashlib.sha256(body).digest()
+    async def ingest(self, body: bytes, relaxed: bool = False) -> Stored | Duplicate:
+        """Store a batch when its turn comes; raises :class:`RejectedError`. ``relaxed`` is passed on."""
+        digest = hashlib.sha256(body).digest() + bytes([relaxed])
         if digest in self._stored:
             return Duplicate()
         if digest in self._tasks:
@@ -40,7 +40,7 @@ class BacklogQueue:
         if self._queued_bytes + len(body) > QUEUED_BYTES_MAX:
             raise RejectedError(RejectionReason.BUSY, "too many large batches are waiting: send it again")
         self._queued_bytes += len(body)
-        task = self._tasks[digest] = asyncio.create_task(self._take_turn(body))
+        task = self._tasks[digest] = asyncio.create_task(self._take_turn(body, relaxed))
         task.add_done_callback(partial(self._finish, digest, len(body)))
         return await asyncio.shield(task)
 
@@ -49,9 +49,9 @@ class BacklogQueue:
         for task in self._tasks.values():
             task.cancel()
 
-    async def _take_turn(self, body: bytes) -> Stored | Duplicate:
+    async def _take_turn(self, body: bytes, relaxed: bool) -> Stored | Duplicate:
         async with self._slots:
-            return await self._ingest(body)
+            return await self._ingest(body, relaxed)
 
     def _finish(self, digest: bytes, size: int, task: asyncio.Task[Stored | Duplicate]) -> None:
         del self._tasks[digest]

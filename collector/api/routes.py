@@ -6,6 +6,7 @@ metrics, confirmation requests, totals and leases are mounted here too.
 
 import asyncio
 import logging
+import sqlite3
 import time
 from collections.abc import AsyncIterator, Callable
 from typing import Any
@@ -31,6 +32,7 @@ from collector.ingest.batch import STATUS, Duplicate, RejectedError, RejectionRe
 from collector.ingest.body import BodyReader, reject_compressed
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Stored, WriteResult
+from collector.ledger.file import is_damage
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.queries.ledger import LedgerReader, encode_rows
 from fivenines_core.io.access import AccessPolicy
@@ -48,6 +50,11 @@ _BIG_BODY_BYTES = 64 * 1024
 """A larger body waits for its turn and is decoded on another thread, so that the event loop keeps serving requests."""
 
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
+
+_QUERIES_WITHOUT_COMMIT = frozenset(
+    {"/v1/feed", "/v1/targets", "/v1/failures", "/v1/asks", "/v1/exclusions", TROUBLES_PATH, "/ready", "/metrics"}
+)
+"""All other queries make the ledger commit its pending successes first, so that they see every accepted batch."""
 
 
 def _error_response(status: int, code: str, detail: str, **extra: Any) -> web.Response:
@@ -131,6 +138,9 @@ class CollectorApi:
         try:
             if not self._is_reader_lease_request(request):
                 self._access.check(request)
+            is_query = request.method == "GET" and not request.path.startswith("/v1/counters")
+            if is_query and request.path not in _QUERIES_WITHOUT_COMMIT:
+                await self._writer.commit_pending()
             return await handler(request)
         except RequestRejected:
             if request.path == "/v1/batches":
@@ -148,6 +158,10 @@ class CollectorApi:
             )
         except StorageUnavailableError as error:
             return _error_response(503, "storage_unavailable", str(error))
+        except sqlite3.DatabaseError as error:
+            if is_damage(error):
+                await self._writer.report_damage(str(error))
+            return _error_response(503, "storage_unavailable", f"the ledger cannot be read: {error}")
         except HistoryUnavailable as error:
             return _error_response(503, "history_unavailable", str(error))
         except web.HTTPException:
@@ -176,24 +190,25 @@ class CollectorApi:
 
     async def _post_batch(self, request: web.Request) -> web.StreamResponse:
         reject_compressed(request)
-        result = await self.ingest_batch(await self._body_reader.read(request, self._body_seconds))
+        body = await self._body_reader.read(request, self._body_seconds)
+        result = await self.ingest_batch(body, relaxed=request.headers.get("Durability") == "relaxed")
         return json_response({"status": "duplicate" if isinstance(result, Duplicate) else "accepted"})
 
-    async def ingest_batch(self, body: bytes) -> Stored | Duplicate:
-        """Decode, validate and store a batch, durable on return; raises :class:`RejectedError`."""
+    async def ingest_batch(self, body: bytes, *, relaxed: bool = False) -> Stored | Duplicate:
+        """Decode, validate and store a batch, durable on return unless ``relaxed``; raises :class:`RejectedError`."""
         if len(body) > _BIG_BODY_BYTES:
-            result = await self._backlogs.ingest(body)
+            result = await self._backlogs.ingest(body, relaxed)
         else:
-            result = await self._store(self._decode_and_check(body), len(body))
+            result = await self._store(self._decode_and_check(body), len(body), relaxed)
         if isinstance(result, Duplicate):
             self._metrics.count_duplicate()
         return result
 
-    async def _ingest_big_body(self, body: bytes) -> Stored | Duplicate:
-        return await self._store(await asyncio.to_thread(self._decode_and_check, body), len(body))
+    async def _ingest_big_body(self, body: bytes, relaxed: bool) -> Stored | Duplicate:
+        return await self._store(await asyncio.to_thread(self._decode_and_check, body), len(body), relaxed)
 
-    async def _store(self, batch: Batch, size: int) -> Stored | Duplicate:
-        result = await self._write(batch, size)
+    async def _store(self, batch: Batch, size: int, relaxed: bool) -> Stored | Duplicate:
+        result = await self._write(batch, size, relaxed)
         if isinstance(result, RejectedError):
             raise result
         if isinstance(result, Stored):
@@ -201,9 +216,9 @@ class CollectorApi:
             self._file_shortages.record_batch(batch, self._clock())
         return result
 
-    async def _write(self, batch: Batch, size: int) -> WriteResult:
+    async def _write(self, batch: Batch, size: int, relaxed: bool) -> WriteResult:
         try:
-            return await self._writer.submit(batch, size=size)
+            return await self._writer.submit(batch, size=size, relaxed=relaxed)
         except BusyError as error:
             raise RejectedError(RejectionReason.BUSY, "too many batches are waiting: send it again") from error
         except StorageUnavailableError as error:
@@ -222,11 +237,11 @@ class CollectorApi:
         params = query.parse_feed(request.query)
         self._feed_polled_at = self._clock()
         self._metrics.feed_lag.set(max(0, self._writer.status.newest - params.after))
-        if params.after > self._writer.status.newest and params.after > await self._read_newest_cursor():
+        if params.after > self._writer.status.issued and params.after > await self._read_issued_cursor():
             return self._gone_response(
                 await self._reader.feed(0, 1), "this ledger has not come so far: it is another one"
             )
-        if params.wait and self._writer.status.healthy:
+        if params.wait:
             try:
                 async with asyncio.timeout(params.wait):
                     await self._writer.wait_for_entry(params.after)
@@ -235,18 +250,14 @@ class CollectorApi:
         page = await self._reader.feed(params.after, params.limit)
         if page[0] is not None and params.after < page[0] - 1:
             return self._gone_response(page, "older entries are not kept any more")
-        if (
-            not page[1] and not self._writer.status.healthy
-        ):  # with an empty feed, the alarm engine would blame the canaries
-            raise StorageUnavailableError(f"the collector cannot write to its disk: {self._writer.status.problem}")
         return web.Response(body=b"[" + b",".join(page[1]) + b"]", content_type="application/json")
 
-    async def _read_newest_cursor(self) -> int:
-        """Return the feed's newest cursor, read on the writer's thread.
+    async def _read_issued_cursor(self) -> int:
+        """Return the highest cursor that a reader may have seen, read on the writer's thread.
 
         The event loop's copy can lag: a client may read a new entry just before the loop is notified of it.
         """
-        return await self._writer.work(lambda ledger: ledger.newest)
+        return await self._writer.work(lambda ledger: ledger.issued)
 
     def _gone_response(self, page: tuple[int | None, list[bytes]], detail: str) -> web.Response:
         oldest = page[0] if page[0] is not None else self._writer.status.newest + 1
@@ -280,7 +291,8 @@ class CollectorApi:
         status = self._writer.status
         if status.healthy:
             return json_response({"ready": True})
-        return json_response({"ready": False, "reason": f"storage_unavailable: {status.problem}"}, 503)
+        # It still accepts results and serves the feed; taking it out of service would stop the pages.
+        return json_response({"ready": True, "reason": f"storage_unavailable: {status.problem}"})
 
     async def _get_metrics(self, request: web.Request) -> web.StreamResponse:
         status, now = self._writer.status, self._clock()

@@ -117,6 +117,13 @@ class CollectorConfig(BaseModel):
         description="How long the details of failed attempts are kept. The attempts are still counted after their "
         "details are deleted.",
     )
+    failure_bytes_max: int = Field(
+        24_000_000,
+        ge=1,
+        description="The space for the details of failed attempts. Beyond it, repeats of the same failure are "
+        "deleted, oldest first; the first and last of each outage and one for each hour stay. If that is not enough, "
+        "the oldest details are deleted. Counts never change.",
+    )
     interval_retention_seconds: float = Field(
         400 * 86400.0,
         gt=0,

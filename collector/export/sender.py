@@ -197,9 +197,9 @@ class RemoteWriteSender:
 
     async def _read(self, after: int) -> tuple[list[FeedEntry], bool]:
         """Return the entries after a cursor, and True if more follow. Skip entries that the feed no longer holds."""
-        newest = self._writer.status.newest
+        newest, issued = self._writer.status.newest, self._writer.status.issued
         oldest, bodies = await self._reader.feed(after, ENTRIES_MAX)
-        if after > newest or (oldest is not None and after < oldest - 1):
+        if after > issued or (oldest is not None and after < oldest - 1):
             await asyncio.to_thread(self._skip_gap, after, 0 if oldest is None else oldest - 1)
             return await self._read(self._position_file.position.told.cursor)
         entries = await asyncio.to_thread(lambda: [msgspec.json.decode(body, type=FeedEntry) for body in bodies])

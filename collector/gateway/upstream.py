@@ -92,7 +92,7 @@ class Upstream:
             return None
 
     async def _request(self, path: str, seconds: float, body: bytes | None = None) -> tuple[int, bytes]:
-        address, headers = self._address, {"Content-Type": "application/json"}
+        address, headers = self._address, {"Content-Type": "application/json", "Durability": "relaxed"}
         if address.token_file is not None:
             headers["Authorization"] = f"Bearer {read_token(address.token_file)}"
         async with (

@@ -35,3 +35,9 @@ def add(ranges: Ranges, number: int) -> Ranges:
         else:
             untouched.append((low, high))
     return tuple(sorted([*untouched, (first, last)]))
+
+
+def fill_below(ranges: Ranges, number: int) -> Ranges:
+    """Return ``ranges``, which contain ``number``, with all lower numbers added."""
+    (_, last), *higher = [(first, last) for first, last in ranges if last >= number]
+    return ((1, last), *higher)

@@ -15,7 +15,29 @@ FILE_NAME = "ledger.db"
 
 
 class LedgerError(OSError):
-    """A failure to open the ledger; the message gives the cause and the remedy."""
+    """A failure to open or write the ledger; the message gives the cause and the remedy."""
+
+
+def _result_code(error: BaseException) -> int:
+    """Return the primary SQLite result code of an error or of its cause, or 0."""
+    code: int = getattr(error, "sqlite_errorcode", 0) or getattr(error.__cause__, "sqlite_errorcode", 0)
+    return code & 0xFF
+
+
+def is_damage(error: BaseException) -> bool:
+    """Return whether an error means that the file's contents are damaged."""
+    return _result_code(error) in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
+
+
+def is_disk_failure(error: BaseException) -> bool:
+    """Return whether an error means that the disk is full or failing."""
+    return _result_code(error) in (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR)
+
+
+def is_storage_error(error: BaseException) -> bool:
+    """Return whether the disk or the file caused the error, so that the same write may succeed later."""
+    program_errors = (sqlite3.IntegrityError, sqlite3.ProgrammingError, sqlite3.DataError, sqlite3.InterfaceError)
+    return isinstance(error, (sqlite3.Error, OSError)) and not isinstance(error, program_errors)
 
 
 def database_path(folder: Path) -> Path:
@@ -56,6 +78,8 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
         raise LedgerError(
             f"{path} has schema {version}, this program knows up to {schema.VERSION}: run the newer version, or move the file away"
         )
+    if version == 0:
+        database.execute("PRAGMA auto_vacuum = INCREMENTAL")  # has an effect only before the first page is written
     for pragma in schema.PRAGMAS:
         database.execute(pragma)
     if version == 0:
@@ -65,6 +89,23 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
     for older in range(version, schema.VERSION):
         script = ["BEGIN", *schema.UPGRADES[older], f"PRAGMA user_version = {older + 1}", "COMMIT"]
         database.executescript(";\n".join(script))
+
+
+def open_stand_in(path: Path) -> sqlite3.Connection:
+    """Return a read-only copy in memory of what a start needs, for a ledger that cannot be opened on a full disk."""
+    database = open_for_writing(Path(":memory:"))
+    database.execute("PRAGMA locking_mode = EXCLUSIVE")  # needs no file for the WAL's index
+    if path.exists() and path.stat().st_size:
+        database.execute("ATTACH ? AS file", (str(path),))
+        present = {name for (name,) in database.execute("SELECT name FROM file.sqlite_master")}
+        for table in present & {"identity", "senders", "health_spans", "exclusions", "streams", "series", "running"}:
+            database.execute(f"INSERT OR REPLACE INTO main.{table} SELECT * FROM file.{table}")  # noqa: S608
+        if "feed" in present:
+            database.execute("INSERT INTO main.sqlite_sequence SELECT * FROM file.sqlite_sequence")
+            database.execute("INSERT INTO main.feed SELECT * FROM file.feed ORDER BY cursor DESC LIMIT 100")
+        database.execute("DETACH file")
+    database.execute("PRAGMA query_only = ON")
+    return database
 
 
 def read_ledger_name(database: sqlite3.Connection) -> str:

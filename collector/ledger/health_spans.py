@@ -12,10 +12,9 @@ GAP_SECONDS = 60.0
 class HealthSpanRow:
     """A period in which a host reported the same health.
 
-    ``recused`` means that the host declared its own results untrusted. ``id`` is the row id, None until it is stored.
+    ``recused`` means that the host declared its own results untrusted.
     """
 
-    id: int | None
     since: float
     until: float
     recused: bool
@@ -28,7 +27,7 @@ def merge_report(newest: HealthSpanRow | None, report: Health) -> HealthSpanRow 
     A late report is placed by its own time: it is covered if it lies in the newest span and agrees with it, and
     otherwise gets a span of its own.
     """
-    new_span = HealthSpanRow(None, report.at, report.at, report.recused, report.reasons)
+    new_span = HealthSpanRow(report.at, report.at, report.recused, report.reasons)
     if newest is None or (newest.recused, newest.reasons) != (report.recused, report.reasons):
         return new_span
     if newest.since <= report.at <= newest.until:

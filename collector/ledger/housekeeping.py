@@ -1,4 +1,4 @@
-"""The ledger's background maintenance: seal finished intervals, delete expired rows, retry a failed disk (shell).
+"""The ledger's background maintenance: seal finished intervals, delete expired rows, thin out failures (shell).
 
 To *seal* a five-minute interval is to pack its counts into an immutable row, version 1. Data that arrives later is
 sealed into a further version.
@@ -6,6 +6,7 @@ sealed into a further version.
 
 import asyncio
 import logging
+import math
 import time
 from collections.abc import Callable
 from functools import partial
@@ -14,6 +15,7 @@ from collector.config import CollectorConfig
 from collector.ingest.metrics import Metrics
 from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
+from collector.ledger.thinning import Thinning
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 
 logger = logging.getLogger("collector")
@@ -27,6 +29,8 @@ SUMMARY_BATCH_SERIES = 1_000
 """The number of new series that are prepared for sealing at a time, for the same reason."""
 DELETE_BATCHES_PER_ROUND = 20
 """Enough to delete rows faster than a collector can take them in."""
+DELETE_SECONDS = 300.0
+"""Old rows are deleted this often, because every deletion is a commit."""
 
 STREAM_SECONDS = 86400.0
 """The retention of the last point of a metric stream that has stopped."""
@@ -75,6 +79,7 @@ class Housekeeper:
         self._clock = clock
         self._retention_clock = RetentionClock(writer.status.received_at)
         self._resealed_at = 0.0
+        self._deleted_at = -math.inf
         self._gaps_since: int | None = 0
         """The earliest interval that may have a missing neighbour; None if there are no gaps."""
 
@@ -91,14 +96,25 @@ class Housekeeper:
 
     async def _run_round(self, at: float) -> None:
         if not self._writer.status.healthy:
-            await self._writer.retry_storage()
+            return
         while await self._writer.work(prepare_summaries):
             pass
         await self._seal(at)
+        config = self._config
+        pause = min(DELETE_SECONDS, config.feed_retention_seconds / 10, config.failure_retention_seconds / 10)
+        if abs(at - self._deleted_at) >= pause:
+            await self._delete(at)
+
+    async def _delete(self, at: float) -> None:
         delete = partial(delete_expired, config=self._config, at=self._retention_clock.now(at, time.monotonic()))
         for _ in range(DELETE_BATCHES_PER_ROUND):
             if await self._writer.work(delete) < DELETE_BATCH_ROWS:
+                self._deleted_at = at
                 break
+        if self._deleted_at == at:
+            thin = partial(thin_failures, thinning=Thinning(self._config.failure_bytes_max))
+            while await self._writer.work(thin):
+                pass
 
     async def _seal(self, at: float) -> None:
         """Seal the due intervals one at a time, so that batches are written in between.
@@ -135,6 +151,12 @@ def prepare_summaries(ledger: Ledger) -> bool:
     with ledger.transaction():
         ledger.series_registry.map_next(SUMMARY_BATCH_SERIES)
     return True
+
+
+def thin_failures(ledger: Ledger, *, thinning: Thinning) -> bool:
+    """Do one step of a pass over the failures; return whether there is more to do."""
+    with ledger.transaction() as database:
+        return thinning.step(database)
 
 
 def delete_expired(ledger: Ledger, *, config: CollectorConfig, at: float) -> int:

@@ -1,236 +1,295 @@
 """The write side of the ledger, the SQLite file that stores request counts by series and interval (shell).
 
 A batch's identity, its counts and its entry in the feed (the ordered log that the alarm engine reads) are committed in
-one transaction.
+one transaction. Until then they are *pending*: in memory, from where the feed serves them, and in the journal.
+Successes are pending for up to a minute, and everything is while the file cannot be written.
 
-The folder holds ``ledger.db`` (with SQLite's ``-wal`` and ``-shm``) and ``lock``, which is held while a collector runs.
 Methods block and must be called on the thread of :mod:`collector.ledger.writer`; readers have their own connections
-(:mod:`collector.queries.ledger`). After any ``sqlite3.Error`` call :meth:`Ledger.recover`.
+(:mod:`collector.queries.ledger`).
 """
 
 import contextlib
 import json
 import sqlite3
+import time
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
+import msgspec
 import numpy as np
 
-from collector.ingest.batch import Accepted, Duplicate, RejectedError, decide
-from collector.ingest.cut_off import CutOffDetector, Retraction
 from collector.ingest.downtime import LastActivity
-from collector.ingest.sequence import Ranges
 from collector.ingest.server_outcome import ServerOutcome
-from collector.ingest.submission import (
-    COLLECTOR,
-    CustomerSubmission,
-    LastPoint,
-    LedgerInput,
-    ScrapeSubmission,
-    Stored,
-    Submission,
-    WriteResult,
-    build_feed_entry,
-)
-from collector.ledger import columns, schema
+from collector.ingest.submission import LastPoint, LedgerInput, ScrapeSubmission, WriteResult
+from collector.ledger import columns, rebuild, tables
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion
-from collector.ledger.file import database_path, lock, open_for_writing
-from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
-from collector.ledger.retraction import retract
+from collector.ledger.file import (
+    LedgerError,
+    database_path,
+    is_damage,
+    is_disk_failure,
+    is_storage_error,
+    lock,
+    open_for_writing,
+    open_stand_in,
+    read_ledger_name,
+)
+from collector.ledger.journal import UNSYNCED_SECONDS, Journal
+from collector.ledger.pending import Admitted, FeedTail, Pending, has_failure
+from collector.ledger.rebuild import Rebuilt
 from collector.ledger.sealing import RESTORED, Sealer
 from collector.ledger.series_numbers import SeriesRegistry
 from collector.ledger.uplink_restore import restore_uplink_filter
-from fivenines_core.wire import codec
-from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH, Batch
-from fivenines_core.wire.counts import collect
-from fivenines_core.wire.feed_time import feed_time
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import Reading, Series, Unobserved
+from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.series import FeedEntry, Reading, Series
+
+COMMIT_BYTES = 2 * 1024 * 1024
+"""Pending results are committed early when their feed entries reach this size."""
 
 
 class Ledger:
     """The ledger's only writer.
 
-    ``newest`` is the highest durable feed cursor, ``received_at`` the time of that entry.
+    ``problem`` says why the file is not written, and is empty if it is. ``is_damaged`` means that only a repair helps,
+    and ``is_paused`` that the file is merely being copied. ``repair`` describes the last repair of this process run.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self._lock = lock(folder)
-        self._path = database_path(folder)
+    def __init__(self, folder: Path, clock: Callable[[], float] = time.time) -> None:
+        self.path = database_path(folder)
+        self.problem, self.is_damaged, self.is_paused = "", False, False
+        self.repair: Rebuilt | None = None
+        self._clock = clock
+        self._database = sqlite3.connect(":memory:", check_same_thread=False)
+        with contextlib.ExitStack() as on_error:
+            on_error.callback(lambda: self._database.close())  # noqa: PLW0108 (the connection is replaced)
+            self._lock = on_error.enter_context(lock(folder))
+            self._journal = Journal(folder)
+            on_error.callback(self._journal.close)
+            self._open()
+            self._resume()
+            on_error.pop_all()
+
+    def _open(self) -> None:
+        """Open the file, repairing it if it is damaged, or a stand-in if the disk is full."""
+        rebuild.finish_replacement(self.path)
         try:
-            self._database = open_for_writing(self._path)
-            self._load()
-            self._uplink_filter = restore_uplink_filter(self._database, self.received_at)
-        except BaseException:
-            self._lock.close()
-            raise
-
-    def close(self) -> None:
-        """Checkpoint the WAL into the file as far as possible, and unlock the folder."""
-        with contextlib.suppress(sqlite3.Error):
+            self._load(open_for_writing(self.path))
+        except (LedgerError, sqlite3.Error) as error:
             self._database.close()
-        self._lock.close()
+            if is_damage(error):
+                self.repair = rebuild.write_copy(self.path, self._journal.read_name(), damaged=True)
+                rebuild.replace_file(self.path, self.repair)
+                self._load(open_for_writing(self.path))
+            elif is_disk_failure(error):
+                self.record_failure(error.__cause__ or error)
+                self._load(open_stand_in(self.path))
+            else:
+                raise
 
-    def recover(self) -> None:
-        """Discard uncommitted state after an error and reopen the file; raises ``sqlite3.Error`` if that fails too."""
-        with contextlib.suppress(sqlite3.Error):
-            self._database.rollback()
-        with contextlib.suppress(sqlite3.Error):
-            self._database.close()
-        self._uplink_filter.centre = CutOffDetector()  # it must not retract failures that were never stored
-        self._database = open_for_writing(self._path)
-        self._load()
+    def _load(self, database: sqlite3.Connection) -> None:
+        self._use(database)
+        self.name = read_ledger_name(database)
+        self._intake = tables.load_intake(database)
+        self._intake.uplink_filter = restore_uplink_filter(database, self.received_at)
+        self.read_last_points(-1)  # damage must show now: the receivers cannot start without these
 
-    def _load(self) -> None:
-        """Rebuild the in-memory state from the file."""
-        query = self._database.execute
-        newest = query("SELECT cursor, received_at FROM feed ORDER BY cursor DESC LIMIT 1").fetchone()
-        used = query("SELECT seq FROM sqlite_sequence WHERE name = 'feed'").fetchone()
-        self.newest: int = max(newest[0] if newest else 0, used[0] if used else 0)
-        self.received_at: float = newest[1] if newest else 0.0
-        (self.name,) = query("SELECT name FROM identity").fetchone()
+    def _use(self, database: sqlite3.Connection) -> None:
+        # The old connection is closed last, or SQLite would recover the WAL and might revive a commit that had failed.
+        previous, self._database = self._database, database
+        previous.close()
+        self._load_series()
+
+    def _load_series(self) -> None:
         self.series_registry = SeriesRegistry(self._database)
         self.sealer = Sealer(self._database, self.series_registry)
-        self._sequences_by_sender: dict[tuple[str, str], Ranges] = {}
-        rows = query("SELECT host, id, since, max(until), recused, reasons FROM health_spans GROUP BY host")
-        self._newest_health_span: dict[str, HealthSpanRow] = {row[0]: _parse_span(row[1:]) for row in rows}
 
-    def check_writable(self) -> None:
-        """Commit a 64 KiB row and delete it again; raises ``sqlite3.Error`` if there is no space for it."""
-        for statement in ("INSERT OR REPLACE INTO probe VALUES (1, zeroblob(65536))", "DELETE FROM probe"):
-            with self.transaction() as database:
-                database.execute(statement)
+    def _resume(self) -> None:
+        """Take over what the previous process run left in the journal, and account for what it may have lost."""
+        intake, now = self._intake, self._clock()
+        self._pending = Pending(intake.newest)
+        for record in self._journal.replay(self.name, intake.issued):
+            entry = msgspec.json.decode(zlib.decompress(record.body), type=FeedEntry)
+            intake.replay(record, entry)
+            self._pending.add(record, entry)
+            self._pending.enforce_limits()
+        is_replayed = bool(self._pending)
+        intake.has_lost_batches = bool(self._journal.lost_seconds or self.repair)
+        if self._journal.lost_seconds or (self.repair and "feed" in self.repair.incomplete):
+            intake.skip_lost_cursors(now)
+        with self._noting_failure():
+            if self._journal.lost_seconds and self.received_at:
+                until = min(now, self.received_at + self._journal.lost_seconds)
+                tables.record_lost_time(self._database, self.series_registry, self._pending, self.received_at, until)
+        with self._noting_failure():
+            if is_replayed or intake.has_lost_batches:
+                self._commit()
+                intake.uplink_filter = restore_uplink_filter(self._database, self.received_at)
+        self._journal.reserve()
+
+    def close(self) -> None:
+        """Commit what is pending if that is possible, and unlock the folder."""
+        with self._noting_failure():
+            if self._pending and self.problem and not (self.is_damaged or self.is_paused):
+                self.recover()
+            self.commit_pending()
+        with contextlib.suppress(sqlite3.Error):
+            self._database.close()
+        self._journal.close()
+        self._lock.close()
+
+    @property
+    def newest(self) -> int:
+        """The cursor of the feed's newest entry."""
+        return self._intake.newest
+
+    @property
+    def issued(self) -> int:
+        """The highest cursor that a reader may have seen; above ``newest`` if entries were lost."""
+        return self._intake.issued
+
+    @property
+    def received_at(self) -> float:
+        """The time of the feed's newest entry."""
+        return self._intake.received_at
+
+    def feed_tail(self) -> FeedTail:
+        """Return the feed's entries that are not in the file yet. Any thread may call this."""
+        return self._pending.feed
+
+    # --- failure and recovery ---------------------------------------------------------------------------------------------
+
+    def record_failure(self, error: BaseException) -> None:
+        """Stop writing to the file until :meth:`recover` or :meth:`replace_file` succeeds."""
+        self.problem = self.problem or str(error)
+        self.is_damaged = self.is_damaged or is_damage(error)
+
+    @contextlib.contextmanager
+    def _noting_failure(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            if not is_storage_error(error):
+                raise
+            self.record_failure(error)
+
+    def _require_file(self) -> None:
+        if self.problem:
+            raise LedgerError(self.problem)
+
+    def recover(self) -> None:
+        """Reopen the file, test that it has room, and commit what is pending; raises if any of it fails."""
+        self.problem, self.is_paused = "", False
+        try:
+            rebuild.finish_replacement(self.path)
+            self._use(open_for_writing(self.path))
+            self.name = read_ledger_name(self._database)
+            for statement in ("INSERT OR REPLACE INTO probe VALUES (1, zeroblob(65536))", "DELETE FROM probe"):
+                with self.transaction() as database:
+                    database.execute(statement)
+            self._commit()
+        except Exception as error:
+            self.record_failure(error)
+            raise
+        self._journal.reserve()
+
+    def pause(self) -> None:
+        """Leave the file alone, so that it can be copied. :meth:`recover` or :meth:`replace_file` ends the pause."""
+        self.is_paused = True
+        self.problem = self.problem or "the file is being rebuilt"
+
+    def record_damage(self, damage: str) -> None:
+        """Stop writing to the file until :meth:`replace_file` succeeds."""
+        self.problem, self.is_damaged = damage, True
+
+    def checkpoint(self) -> None:
+        """Move the write-ahead log into the file, which only then gets smaller."""
+        self._require_file()
+        self._database.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchall()
+
+    def replace_file(self, rebuilt: Rebuilt) -> None:
+        """Go on with the copy that :func:`collector.ledger.rebuild.write_copy` has made during a pause."""
+        self._database.close()
+        self.is_paused = False
+        rebuild.replace_file(self.path, rebuilt)
+        self.is_damaged = False
+        if rebuilt.kept_as is not None:
+            self.repair = rebuilt
+        if "senders" in rebuilt.incomplete:
+            self._pending.senders |= {sender: (seen, self._clock()) for sender, seen in self._intake.seen.items()}
+        self.recover()
 
     # --- accepting --------------------------------------------------------------------------------------------------------
 
-    def apply(self, group: Sequence[LedgerInput], *, at: float) -> list[WriteResult]:
-        """Ingest all of ``group`` in one transaction, durable on return. ``at`` is the collector's UTC time."""
-        with self.transaction():
-            return [self._ingest(submission, at) for submission in group]
+    def apply(self, group: Sequence[LedgerInput], *, at: float, relaxed: bool = False) -> list[WriteResult]:
+        """Accept all of ``group`` or, with an exception, nothing. ``at`` is the collector's UTC time.
+
+        The group is on the disk on return, unless it is ``relaxed``: then successes may wait for a minute, and
+        everything is kept in memory if nothing can be written.
+        """
+        admitted: list[Admitted] = []
+        with self._intake.undo_on_error():
+            results = [self._intake.admit(submission, at, admitted, in_order=relaxed) for submission in group]
+            self._keep(admitted, at, relaxed=relaxed)
+        return results
+
+    def _keep(self, admitted: list[Admitted], at: float, *, relaxed: bool) -> None:
+        records = [record for record, _ in admitted]
+        can_wait = relaxed and not any(has_failure(entry) for _, entry in admitted)
+        if self.problem or not can_wait or self.is_commit_due(at) or not self._journal.append(records, sync=False):
+            with self._noting_failure():
+                self._commit(admitted)
+                return
+            if not self._journal.append(records, sync=not can_wait):
+                if not relaxed:
+                    raise LedgerError(self.problem)
+                self._journal.record_gap()
+        for record, entry in admitted:
+            self._pending.add(record, entry)
+        if self.problem:
+            self._pending.enforce_limits()
+
+    def is_commit_due(self, at: float) -> bool:
+        """Return whether the pending results have waited long enough, or are many."""
+        first_at = self._pending.first_at
+        return first_at is not None and (
+            abs(at - first_at) >= UNSYNCED_SECONDS - 2 or self._pending.feed_bytes >= COMMIT_BYTES
+        )
+
+    def commit_pending(self) -> None:
+        """Commit the pending results, if there are any."""
+        if self._pending:
+            self._commit()
+
+    def _commit(self, admitted: Sequence[Admitted] = ()) -> None:
+        with self.transaction() as database:
+            for pending in (self._pending, Pending(0, admitted)):
+                if pending or pending.senders:
+                    tables.store_pending(database, self.series_registry, pending)
+            if self.issued > self.newest or not (admitted or self._pending.feed.rows):
+                tables.store_issued_cursor(database, self.issued)
+        self._pending = Pending(self.newest)
+        self._journal.reset()
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
-        """Open a write transaction. After an error call :meth:`recover`, because memory is then ahead of the file."""
-        self._database.execute("BEGIN IMMEDIATE")
+        """Open a write transaction, which does not see pending results. Raises if the file cannot be written."""
+        self._require_file()
         try:
+            self._database.execute("BEGIN IMMEDIATE")
             yield self._database
             self._database.execute("COMMIT")
-        except BaseException:
+        except BaseException as error:
             with contextlib.suppress(sqlite3.Error):
                 self._database.execute("ROLLBACK")
+            if is_storage_error(error):
+                self.record_failure(error)
+            else:
+                with self._noting_failure():
+                    self._load_series()  # memory is ahead of the file
             raise
-
-    def _ingest(self, submission: LedgerInput, at: float) -> WriteResult:
-        if isinstance(submission, CustomerSubmission):
-            result = self._ingest(submission.batch, at)
-            if isinstance(result, Stored):
-                self._upsert_points(submission.streams)
-            return result
-        if isinstance(submission, ScrapeSubmission):
-            self._store_unobserved(COLLECTOR, submission.zone, submission.unobserved)
-            return Stored(self._append(submission, at, recused=False))
-        sender = (submission.host, submission.boot)
-        try:
-            decision = decide(submission, self._get_seen_sequences(sender))
-        except RejectedError as rejection:
-            return rejection
-        if isinstance(decision, Duplicate):
-            return decision
-        return self._accept(submission, decision, at)
-
-    def _accept(self, batch: Batch, decision: Accepted, at: float) -> Stored:
-        sender = (batch.host, batch.boot)
-        self._sequences_by_sender[sender] = decision.seen
-        row = (*sender, json.dumps(decision.seen), at)
-        self._database.execute("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", row)
-        recused = self._record_health(batch, at)
-        batch = self._uplink_filter.apply(batch, at, trusted=not recused)
-        cursor = self._append(batch, at, recused=recused)
-        self._store_unobserved(batch.host, batch.zone, batch.unobserved)
-        self._store_failures(batch, at, recused=recused)
-        if retraction := self._uplink_filter.centre.find_retraction():
-            self._retract(retraction, at)
-        return Stored(cursor, batch)
-
-    def _retract(self, retraction: Retraction, at: float) -> None:
-        """Take the failures of a centre that was cut off out of the counts, and notify the alarm engine."""
-        planned = retract(self._database, self.series_registry, retraction)
-        self._publish_exclusion_changes([each for each in planned if not self.sealer.select_excluded([each])], at)
-        self._append_feed_entry(ScrapeSubmission(zone="", cut_off=retraction.cut_off), at, ())
-
-    def _get_seen_sequences(self, sender: tuple[str, str]) -> Ranges:
-        if sender not in self._sequences_by_sender:
-            row = self._database.execute("SELECT seen FROM senders WHERE host = ? AND boot = ?", sender).fetchone()
-            self._sequences_by_sender[sender] = (
-                tuple((first, last) for first, last in json.loads(row[0])) if row else ()
-            )
-        return self._sequences_by_sender[sender]
-
-    def _append(self, submission: Submission, at: float, *, recused: bool) -> int:
-        """Append the feed entry and add the submission's counts; return the entry's cursor."""
-        excluded = () if recused else self.sealer.select_excluded(submission.readings)
-        self._append_feed_entry(submission, at, excluded)
-        rows = [
-            (key.start, self.series_registry.intern(key.series), int(recused), *counts)
-            for key, counts in collect(submission.readings, recused=recused).items()
-        ]
-        self._database.executemany(schema.ADD_RUNNING, rows)
-        return self.newest
-
-    def _append_feed_entry(self, submission: Submission, at: float, excluded: Sequence[Reading]) -> None:
-        self.newest += 1
-        self.received_at = feed_time(self.received_at, at)
-        entry = build_feed_entry(submission, cursor=self.newest, received_at=self.received_at, excluded=tuple(excluded))
-        body = zlib.compress(codec.encode(entry), 1)
-        self._database.execute("INSERT INTO feed VALUES (?, ?, ?)", (entry.cursor, entry.received_at, body))
-
-    def _publish_exclusion_changes(self, changes: Sequence[Reading], at: float) -> None:
-        """Append feed entries with the count changes caused by an exclusion or its undoing."""
-        for first in range(0, len(changes), MAX_READINGS_PER_BATCH):
-            self._append_feed_entry(ScrapeSubmission(zone=""), at, changes[first : first + MAX_READINGS_PER_BATCH])
-
-    def _record_health(self, batch: Batch, at: float) -> bool:
-        """Store the host's health report, if there is one, and return whether its readings are untrusted.
-
-        Without a report, the host's previous one holds for a minute.
-        """
-        newest = self._newest_health_span.get(batch.host)
-        health = batch.health
-        if health is None:
-            return newest is not None and newest.recused and at <= newest.until + GAP_SECONDS
-        span = merge_report(newest, health)
-        if span is not None:
-            span = self._write_span(span, batch)
-            if newest is None or span.until >= newest.until:
-                self._newest_health_span[batch.host] = span
-        return health.recused
-
-    def _write_span(self, span: HealthSpanRow, batch: Batch) -> HealthSpanRow:
-        if span.id is not None:
-            self._database.execute("UPDATE health_spans SET until = ? WHERE id = ?", (span.until, span.id))
-            return span
-        row = (batch.host, batch.zone, span.since, span.until, span.recused, json.dumps(span.reasons))
-        cursor = self._database.execute("INSERT INTO health_spans VALUES (NULL, ?, ?, ?, ?, ?, ?)", row)
-        return HealthSpanRow(cursor.lastrowid, span.since, span.until, span.recused, span.reasons)
-
-    def _store_unobserved(self, host: str, zone: str, unobserved: Sequence[Unobserved]) -> None:
-        rows = [
-            (interval_of(u.at), host, zone, u.endpoint, u.connection, u.operation, u.reason, u.count)
-            for u in unobserved
-        ]
-        self._database.executemany(schema.ADD_UNOBSERVED, rows)
-
-    def _store_failures(self, batch: Batch, at: float, *, recused: bool) -> None:
-        rows = [
-            (f.at, r.series.host, r.series.zone, r.series.vantage, at, recused, codec.encode(f))
-            for r in batch.readings
-            for f in r.failures
-            if f.outcome is not Outcome.SUCCESS  # a success is listed only if it carries a warning
-        ]
-        self._database.executemany("INSERT INTO failures VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", rows)
 
     def store_server_outcomes(self, rows: Sequence[tuple[float, str, ServerOutcome, str]]) -> None:
         """Durably store routers' reports on failures, as rows of (intended start, canary host, outcome, detail)."""
@@ -239,12 +298,8 @@ class Ledger:
 
     def store_points(self, points: Sequence[LastPoint]) -> None:
         """Durably store the last points of metric streams from which nothing has been counted yet."""
-        with self.transaction():
-            self._upsert_points(points)
-
-    def _upsert_points(self, points: Sequence[LastPoint]) -> None:
-        rows = [(point.stream, point.at_ns, point.start_ns, json.dumps(point.values)) for point in points]
-        self._database.executemany(schema.UPSERT_POINT, rows)
+        with self.transaction() as database:
+            tables.store_points(database, list(points))
 
     def read_last_points(self, limit: int) -> list[LastPoint]:
         """Return the last points of the ``limit`` most recent metric streams, oldest first."""
@@ -271,15 +326,17 @@ class Ledger:
         intervals are sealed, each in its own transaction, so that incoming batches do not wait long. Intervals that
         start before ``since`` are left alone.
         """
+        self._require_file()
         due = self.sealer.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)
         due = [interval for interval in due if interval[0] >= since][:limit]
         for start, version, cause in due:
-            with self.transaction():
+            with self._publishing():
                 self._publish_exclusion_changes(self.sealer.seal(start, version, at, cause), at)
         return [(start, version) for start, version, _ in due]
 
     def fill_gaps(self, *, since: int, at: float, limit: int = 500) -> int:
         """Seal as empty the intervals from ``since`` on that lie between others and got no data; return how many."""
+        self.commit_pending()
         with self.transaction():
             return self.sealer.fill_gaps(since, at, limit)
 
@@ -288,13 +345,30 @@ class Ledger:
 
         Raises ValueError if it undoes an exclusion that is not in force.
         """
-        with self.transaction():
+        with self._publishing():
             exclusion_id, changes = self.sealer.exclude(statement)
             self._publish_exclusion_changes(changes, statement.made_at)
-            return exclusion_id
+        self._intake.exclusions = self.sealer.exclusions
+        return exclusion_id
+
+    @contextlib.contextmanager
+    def _publishing(self) -> Iterator[None]:
+        """Open a transaction that sees all accepted results and may append to the feed."""
+        self.commit_pending()
+        with self._intake.undo_on_error(), self.transaction():
+            yield
+        self._pending = Pending(self.newest)
+
+    def _publish_exclusion_changes(self, changes: Sequence[Reading], at: float) -> None:
+        """Append feed entries with the count changes caused by an exclusion or its undoing."""
+        for first in range(0, len(changes), MAX_READINGS_PER_BATCH):
+            excluded = changes[first : first + MAX_READINGS_PER_BATCH]
+            entry, body = self._intake.next_entry(ScrapeSubmission(zone=""), at, excluded)
+            self._database.execute("INSERT INTO feed VALUES (?, ?, ?)", (entry.cursor, entry.received_at, body))
 
     def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return each ``(start, version)`` that exists only in the history and is needed to build a new version."""
+        self._require_file()
         return self.sealer.find_versions_to_restore()
 
     def restore(self, start: int, version: int, names: Sequence[Series], table: Table, *, at: float) -> None:
@@ -307,8 +381,3 @@ class Ledger:
 def renumber(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
     """Return ``table`` with each index in its first column replaced by that element of ``numbers``."""
     return np.concatenate([[numbers[table[0]]], table[1:]])
-
-
-def _parse_span(row: tuple[int, float, float, int, str]) -> HealthSpanRow:
-    number, since, until, recused, reasons = row
-    return HealthSpanRow(number, since, until, bool(recused), tuple(json.loads(reasons)))

@@ -36,7 +36,9 @@ PRAGMAS: tuple[str, ...] = (
     "PRAGMA synchronous = FULL",
     "PRAGMA busy_timeout = 5000",
     "PRAGMA cache_size = -16000",
-    "PRAGMA journal_size_limit = 67108864",
+    "PRAGMA journal_size_limit = 8388608",
+    # Some builds overwrite every deleted page with zeros, which doubles the writes for the feed.
+    "PRAGMA secure_delete = FAST",
     "PRAGMA temp_store = MEMORY",
 )
 

@@ -21,7 +21,6 @@ from collector.ledger.exclusion import (
     diff_excluded,
     find_excluded_ids,
     flag_excluded,
-    select_excluded_readings,
     select_in_force,
 )
 from collector.ledger.series_numbers import SeriesRegistry
@@ -47,7 +46,7 @@ class Sealer:
     def __init__(self, database: sqlite3.Connection, series_registry: SeriesRegistry) -> None:
         self._execute = database.execute
         self._series_registry = series_registry
-        self._exclusions = select_in_force(read_exclusions(database))
+        self.exclusions = select_in_force(read_exclusions(database))
 
     def find_due(self, latest: float, *, reopened: bool) -> list[tuple[int, int, str]]:
         """Return ``(start, next version, cause)`` of the intervals up to ``latest`` that have something to seal.
@@ -91,7 +90,7 @@ class Sealer:
         """
         before = columns.sum_tables([columns.unpack_table(body) for body in self._read_bodies(start, version - 1)])
         table = columns.sum_tables([_clear_excluded_flags(before), self._read_running(start)])
-        ids = self._find_excluded_ids(start, table, self._exclusions)
+        ids = self._find_excluded_ids(start, table, self.exclusions)
         self.insert_version(start, version, at, cause, flag_excluded(table, ids))
         for sql_table in ("running", "reopened"):
             self._execute(f"DELETE FROM {sql_table} WHERE start = ?", (start,))  # noqa: S608
@@ -99,10 +98,6 @@ class Sealer:
 
     def _find_excluded_ids(self, start: int, table: Table, exclusions: Sequence[Exclusion]) -> list[int]:
         return find_excluded_ids(exclusions, start, self._series_registry.select(np.unique(table[0]).tolist()))
-
-    def select_excluded(self, readings: Sequence[Reading]) -> tuple[Reading, ...]:
-        """Return the newly received readings that fall under an exclusion."""
-        return select_excluded_readings(self._exclusions, readings)
 
     def insert_version(self, start: int, version: int, at: float, cause: str, table: Table) -> None:
         """Insert a sealed version together with its summary."""
@@ -157,7 +152,7 @@ class Sealer:
         intervals are returned later by :meth:`seal`. Raises ValueError if the record undoes an exclusion that is not in
         force.
         """
-        if statement.undoes is not None and statement.undoes not in {exclusion.id for exclusion in self._exclusions}:
+        if statement.undoes is not None and statement.undoes not in {exclusion.id for exclusion in self.exclusions}:
             raise ValueError(f"there is no exclusion {statement.undoes} in force")
         where_json = json.dumps(dict(statement.where))
         row = (
@@ -176,8 +171,8 @@ class Sealer:
             " UNION SELECT start FROM exports WHERE start BETWEEN ?2 AND ?3)",
             (f"{EXCLUSION} {exclusion_id}", statement.first, statement.last),
         )
-        before = self._exclusions
-        self._exclusions = select_in_force(
+        before = self.exclusions
+        self.exclusions = select_in_force(
             _parse_exclusions(self._execute("SELECT * FROM exclusions ORDER BY id").fetchall())
         )
         changes: list[Reading] = []
@@ -186,7 +181,7 @@ class Sealer:
                 table = self._read_running(start)
                 table = flag_excluded(table, self._find_excluded_ids(start, table, before))
                 changes += diff_excluded(
-                    start, table, self._find_excluded_ids(start, table, self._exclusions), self._series_registry.get
+                    start, table, self._find_excluded_ids(start, table, self.exclusions), self._series_registry.get
                 )
         return exclusion_id, changes
 

@@ -5,20 +5,22 @@ also becomes an entry of the *feed*, the ordered log that the alarm engine reads
 """
 
 import asyncio
+import contextlib
 import logging
-import sqlite3
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
 from collector.ingest.batch import RejectedError
-from collector.ingest.submission import CustomerSubmission, LedgerInput, Stored, Submission, WriteResult
-from collector.ledger.file import LedgerError
+from collector.ingest.submission import CustomerSubmission, LedgerInput, ScrapeSubmission, Stored, Submission, WriteResult
+from collector.ledger.file import is_storage_error
 from collector.ledger.ledger import Ledger
 from collector.ledger.pacing import CommitPacer
 from collector.ledger.write_thread import WriterStatus, WriteThread
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("collector")
 
@@ -45,6 +47,7 @@ class _LedgerJob:
     submission: LedgerInput | None = None
     work: Callable[[Ledger], Any] | None = None
     size: int = 0
+    relaxed: bool = False
 
 
 @dataclass(slots=True)
@@ -52,8 +55,10 @@ class LedgerWriterStatus(WriterStatus):
     """The status of the ledger's writer; ``received_at`` is the time of the feed's newest entry."""
 
     received_at: float = 0.0
+    issued: int = 0
+    """The highest cursor that a reader may have seen; above ``newest`` if entries were lost."""
     on_stored: Callable[[Submission, float], None] = field(default=lambda _submission, _received_at: None)
-    """Called on the loop for each submission that is durable for the first time, with the feed's newest time."""
+    """Called on the loop for each submission that is accepted for the first time, with the feed's newest time."""
 
 
 class LedgerWriter:
@@ -64,21 +69,24 @@ class LedgerWriter:
         self._clock = clock
         self._waiting = 0
         self._waiting_bytes = 0
-        self._broken = False
+        self._reported_repair: object = None
         self._pacer = CommitPacer()
-        self.status = LedgerWriterStatus(newest=ledger.newest, received_at=ledger.received_at)
+        self.status = LedgerWriterStatus(newest=ledger.newest, received_at=ledger.received_at, issued=ledger.issued)
+        self._record_health(self._read_problem())
         self._thread = WriteThread[_LedgerJob](
             "ledger", self.status, self._run_jobs, group_max=GROUP_MAX, bytes_max=WAITING_BYTES_MAX
         )
 
-    async def submit(self, submission: LedgerInput, *, size: int = 0) -> WriteResult:
-        """Store a submission, durable on return; ``size`` is its bytes, which count towards the queue limit.
+    async def submit(self, submission: LedgerInput, *, size: int = 0, relaxed: bool = False) -> WriteResult:
+        """Store a submission; ``size`` is its bytes, which count towards the queue limit.
 
+        It is durable on return, unless it is a scrape or ``relaxed`` (:meth:`Ledger.apply`).
         Raises :class:`BusyError` or :class:`StorageUnavailableError`.
         """
         if self._waiting >= WAITING_MAX or self._waiting_bytes + size > WAITING_BYTES_MAX:
             raise BusyError
-        job = _LedgerJob(self._thread.loop.create_future(), submission=submission, size=size)
+        relaxed = relaxed or isinstance(submission, ScrapeSubmission)
+        job = _LedgerJob(self._thread.loop.create_future(), submission=submission, size=size, relaxed=relaxed)
         wait = self._pacer.wait_seconds(submission, self._thread.loop.time()) if isinstance(submission, Batch) else 0.0
         return cast("WriteResult", await self._put(job, wait))
 
@@ -86,10 +94,15 @@ class LedgerWriter:
         """Run ``work`` between two groups, on the writer's thread; raises :class:`StorageUnavailableError`."""
         return cast("T", await self._put(_LedgerJob(self._thread.loop.create_future(), work=work)))
 
-    async def retry_storage(self) -> None:
-        """Test if the ledger is writable again and mark it healthy; raises :class:`StorageUnavailableError` if not."""
-        await self.work(Ledger.check_writable)
-        self._thread.record_health("")
+    async def commit_pending(self) -> None:
+        """Let queries see everything that was accepted, if the file can be written."""
+        if self._ledger.feed_tail().rows and not self._ledger.problem:
+            with contextlib.suppress(StorageUnavailableError):
+                await self.work(Ledger.commit_pending)
+
+    async def report_damage(self, damage: str) -> None:
+        """Have the file repaired, because a reader has found it damaged."""
+        await self.work(lambda ledger: ledger.record_damage(damage))
 
     async def wait_for_entry(self, after: int) -> None:
         """Return as soon as the feed has an entry after the cursor ``after``."""
@@ -112,9 +125,9 @@ class LedgerWriter:
     # --- on the writer's thread -------------------------------------------------------------------------------------------
 
     def _run_jobs(self, jobs: list[_LedgerJob]) -> None:
-        batches = [job for job in jobs if job.submission is not None]
-        if batches:
-            self._write(batches)
+        for relaxed in (True, False):
+            if batches := [job for job in jobs if job.submission is not None and job.relaxed is relaxed]:
+                self._write(batches)
         for job in jobs:
             if job.work is not None:
                 self._run_work(job, job.work)
@@ -126,12 +139,11 @@ class LedgerWriter:
         """
         begin = time.perf_counter()
         try:
-            self._recover_if_broken()
-            results = self._ledger.apply([cast("LedgerInput", job.submission) for job in jobs], at=self._clock())
+            group = [cast("LedgerInput", job.submission) for job in jobs]
+            results = self._ledger.apply(group, at=self._clock(), relaxed=jobs[0].relaxed)
         except Exception as error:
-            self._broken = True
-            if _is_storage_error(error):
-                self._report_storage_failure(jobs, error)
+            if is_storage_error(error):
+                self._report_results(jobs, [StorageUnavailableError(str(error))] * len(jobs))
             elif len(jobs) == 1:
                 logger.exception("a batch could not be written")
                 self._report_results(jobs, [error])
@@ -143,55 +155,51 @@ class LedgerWriter:
 
     def _run_work(self, job: _LedgerJob, work: Callable[[Ledger], Any]) -> None:
         try:
-            self._recover_if_broken()
             result = work(self._ledger)
         except Exception as error:  # noqa: BLE001 -- (passed on to the caller)
-            self._broken = True
-            if _is_storage_error(error):
-                self._report_storage_failure([job], error)
-            else:
-                self._report_results([job], [error])
-        else:
-            self._report_results([job], [result])
+            result = error
+            if is_storage_error(error):
+                self._ledger.record_failure(error)
+                result = StorageUnavailableError(str(error))
+        self._report_results([job], [result])
 
-    def _recover_if_broken(self) -> None:
-        """Reopen the ledger after a failure, because its in-memory state may be ahead of the file."""
-        if self._broken:
-            self._ledger.recover()
-            self._broken = False
-
-    def _report_storage_failure(self, jobs: list[_LedgerJob], error: Exception) -> None:
-        unavailable = StorageUnavailableError(str(error))
-        self._thread.loop.call_soon_threadsafe(self._resolve, jobs, [unavailable] * len(jobs), None, str(error))
+    def _read_problem(self) -> str | None:
+        """Return why the file is not written, or None during a rebuild, whose result is not known yet."""
+        return None if self._ledger.is_damaged or self._ledger.is_paused else self._ledger.problem
 
     def _report_results(self, jobs: list[_LedgerJob], results: list[Any], *, seconds: float | None = None) -> None:
-        newest, received_at = self._ledger.newest, self._ledger.received_at  # read now: the thread moves on
-        self._thread.loop.call_soon_threadsafe(self._resolve, jobs, results, seconds, "")
-        self._thread.loop.call_soon_threadsafe(self._wake, newest, received_at)
+        ledger, call = self._ledger, self._thread.loop.call_soon_threadsafe
+        position = (ledger.newest, ledger.issued, ledger.received_at)  # read now: the thread moves on
+        call(self._resolve, jobs, results, seconds, self._read_problem(), position)
 
     # --- on the loop ------------------------------------------------------------------------------------------------------
 
-    def _resolve(self, jobs: list[_LedgerJob], results: list[Any], seconds: float | None, problem: str) -> None:
-        if problem or not all(job.work for job in jobs):
-            self._thread.record_health(
-                problem
-            )  # a successful maintenance job may have written nothing, so it does not prove that the disk works
+    def _resolve(
+        self,
+        jobs: list[_LedgerJob],
+        results: list[Any],
+        seconds: float | None,
+        problem: str | None,
+        position: tuple[int, int, float],
+    ) -> None:
+        self._record_health(problem)
+        newest, self.status.issued, self.status.received_at = position
+        self._thread.wake(newest)
         for job, result in zip(jobs, results, strict=True):
             if isinstance(result, Stored) and job.submission is not None:
                 submission = job.submission.batch if isinstance(job.submission, CustomerSubmission) else job.submission
-                self.status.on_stored(result.batch or submission, self._ledger.received_at)
+                self.status.on_stored(result.batch or submission, self.status.received_at)
         self._thread.resolve(jobs, results, lambda error: not isinstance(error, RejectedError))
         if seconds is not None:
             self.status.on_commit(seconds, len(jobs))
 
-    def _wake(self, newest: int, received_at: float) -> None:
-        self.status.received_at = received_at
-        self._thread.wake(newest)
-
-
-_PROGRAM_ERRORS = (sqlite3.IntegrityError, sqlite3.ProgrammingError, sqlite3.DataError, sqlite3.InterfaceError)
-
-
-def _is_storage_error(error: Exception) -> bool:
-    """Return whether the disk or the file caused the error, so that the same batch may succeed later."""
-    return isinstance(error, (sqlite3.Error, LedgerError, OSError)) and not isinstance(error, _PROGRAM_ERRORS)
+    def _record_health(self, problem: str | None) -> None:
+        self.status.problem = self._ledger.problem if problem is None else problem
+        self.status.healthy = not self.status.problem
+        if problem:
+            TROUBLES.report(TroubleKind.CANNOT_STORE, "collector", f"{self._ledger.path}: {problem}")
+        elif problem is not None:
+            TROUBLES.clear(TroubleKind.CANNOT_STORE, "collector")
+        if (repair := self._ledger.repair) is not None and repair is not self._reported_repair:
+            self._reported_repair = repair
+            TROUBLES.report(TroubleKind.DATA_DAMAGED, "collector", repair.describe())

@@ -8,10 +8,11 @@ adds a version. A query reads the newest version, or the newest up to a requeste
 """
 
 import asyncio
+import contextlib
 import sqlite3
 import threading
 import zlib
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -26,7 +27,8 @@ from collector.ledger import columns, rollup
 from collector.ledger.availability import Availability, combine_partial_counts, compute_partial_counts
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion, find_excluded_ids, flag_excluded, select_in_force
-from collector.ledger.file import database_path, read_ledger_name, read_series
+from collector.ledger.file import database_path, is_damage, is_disk_failure, read_ledger_name, read_series
+from collector.ledger.pending import FeedTail
 from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
@@ -53,6 +55,7 @@ SMALL_SUMMARY_BYTES = 8 * 1024
 """A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
 BATCH_ROWS = 65_536
 FEED_BYTES_MAX = 4 * 1024 * 1024
+REPAIR_WAIT_SECONDS = 10.0
 SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
 
@@ -62,17 +65,23 @@ T = TypeVar("T")
 class LedgerReader:
     """Runs the ledger's queries. The feed has its own thread, so that a long report does not delay the alarm engine."""
 
-    def __init__(self, folder: Path, history: "History | None" = None) -> None:
+    def __init__(self, folder: Path, history: "History | None" = None, feed_tail: Callable[[], FeedTail] | None = None) -> None:
+        """``feed_tail`` returns the entries that the writer in this process has not committed yet."""
         self._path = database_path(folder)
+        self._feed_tail = feed_tail
         self._history = history
-        self._sum_cache: dict[tuple[str, int, int], Table] = {}
-        self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
         self._thread_local = threading.local()
         self._connections: list[sqlite3.Connection] = []
         self._feed_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-feed")
         self._query_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-query")
         # A report reads files for half a minute; a query about one table must not wait for it.
         self._history_threads = ThreadPoolExecutor(HISTORY_THREADS, thread_name_prefix="ledger-history")
+        self._forget_series()
+
+    def _forget_series(self) -> None:
+        """Empty the caches of the query thread, which all depend on the ids of series."""
+        self._sum_cache: dict[tuple[str, int, int], Table] = {}
+        self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
         self._series: dict[int, Series] = {}
         self._groupings: dict[tuple[str, ...], SeriesGrouping] = {}
 
@@ -91,7 +100,32 @@ class LedgerReader:
         Returns the oldest retained position (None if the feed is empty) and the encoded entries after the position
         ``after``. The entries are limited by count and by bytes.
         """
-        return await self._run_in(self._feed_thread, lambda db: _read_feed(db, after, limit))
+        if self._feed_tail is None:
+            return await self._run_in(self._feed_thread, lambda db: _read_feed(db, after, limit))
+        tail = self._feed_tail()  # before the file is read, so that an entry that is committed meanwhile is in either
+        if after < tail.after:
+            loop = asyncio.get_running_loop()
+            page = await loop.run_in_executor(self._feed_thread, self._read_stored_feed, after, limit, tail)
+            if page[1]:
+                return page
+        rows = tail.select(after, limit)
+        return max(after, tail.after) + 1, _unpack_entries(body for _, _, body in rows)
+
+    def _read_stored_feed(self, after: int, limit: int, tail: FeedTail) -> tuple[int | None, list[bytes]]:
+        """Read the feed from the file. An unreadable part is skipped once newer entries wait, so that paging goes on."""
+        try:
+            try:
+                return _read_feed(self._get_connection(), after, limit)
+            except sqlite3.OperationalError as error:
+                if not is_disk_failure(error):
+                    raise
+                uri = f"{self._path.absolute().as_uri()}?immutable=1"  # on a full disk, the WAL cannot be opened
+                with contextlib.closing(sqlite3.connect(uri, uri=True)) as database:
+                    return _read_feed(database, after, limit)
+        except sqlite3.DatabaseError as error:
+            if tail.rows and tail.rows[-1][1] - tail.rows[0][1] > REPAIR_WAIT_SECONDS and (is_damage(error) or is_disk_failure(error)):
+                return None, []
+            raise
 
     async def intervals(
         self, start: float, end: float, *, vantage: Vantage | None, by: tuple[str, ...] | None, version: int | None
@@ -154,7 +188,18 @@ class LedgerReader:
         return await asyncio.get_running_loop().run_in_executor(threads, lambda: work(self._get_connection()))
 
     def _get_connection(self) -> sqlite3.Connection:
+        try:
+            inode = self._path.stat().st_ino
+        except OSError:
+            inode = getattr(self._thread_local, "inode", 0)
+        if hasattr(self._thread_local, "connection") and inode != self._thread_local.inode:  # the file was rebuilt
+            self._connections.remove(self._thread_local.connection)
+            self._thread_local.connection.close()
+            del self._thread_local.connection
+            if threading.current_thread().name.startswith("ledger-query"):
+                self._forget_series()
         if not hasattr(self._thread_local, "connection"):
+            self._thread_local.inode = inode
             self._thread_local.connection = connect_read_only(self._path)
             self._connections.append(self._thread_local.connection)
         connection: sqlite3.Connection = self._thread_local.connection
@@ -467,15 +512,26 @@ def read_unsealed_table(database: sqlite3.Connection, start: int, only: Sequence
 
 def _read_feed(database: sqlite3.Connection, after: int, limit: int) -> tuple[int | None, list[bytes]]:
     (oldest,) = database.execute("SELECT min(cursor) FROM feed").fetchone()
+    query = "SELECT body FROM feed WHERE cursor > ? ORDER BY cursor LIMIT ?"
+    with contextlib.closing(database.execute(query, (after, limit))) as rows:
+        return oldest, _unpack_entries(body for (body,) in rows)
+
+
+def _unpack_entries(bodies: Iterable[bytes]) -> list[bytes]:
     entries: list[bytes] = []
     size = 0
-    for (body,) in database.execute("SELECT body FROM feed WHERE cursor > ? ORDER BY cursor LIMIT ?", (after, limit)):
-        entry = zlib.decompress(body)
+    for body in bodies:
+        try:
+            entry = zlib.decompress(body)
+        except zlib.error as error:
+            damage = sqlite3.DatabaseError(f"a feed entry is damaged: {error}")
+            damage.sqlite_errorcode = sqlite3.SQLITE_CORRUPT
+            raise damage from error
         size += len(entry)
         if entries and size > FEED_BYTES_MAX:
             break
         entries.append(entry)
-    return oldest, entries
+    return entries
 
 
 def encode_rows(rows: list[Any]) -> bytes:

@@ -11,7 +11,7 @@ import pytest
 from collector.config import CollectorConfig
 from collector.ingest.batch import Duplicate
 from collector.ingest.submission import CustomerSubmission, LastPoint, ScrapeSubmission, Stored
-from collector.ledger import columns
+from collector.ledger import journal, columns
 from collector.ledger.file import LedgerError, database_path
 from collector.ledger.housekeeping import delete_expired
 from collector.ledger.ledger import Ledger
@@ -185,13 +185,14 @@ async def test_failures_are_forgotten_after_their_retention_and_counts_stay(
     assert await rows_of(reader) == []
 
 
-def test_a_group_is_all_or_nothing(ledger: Ledger) -> None:
+def test_a_group_is_all_or_nothing(ledger: Ledger, monkeypatch) -> None:
     """When storage fails in the middle nothing of the group is kept, and the ledger goes on afterwards."""
     with ledger.transaction() as database:
         pages = database.execute("PRAGMA page_count").fetchone()[0]
     ledger._database.execute(f"PRAGMA max_page_count = {pages + 2}")
     big = [make_batch(n, at=NOW, readings=make_batch(at=NOW).readings * 50) for n in range(1, 50)]
-    with pytest.raises(sqlite3.OperationalError, match="full"):
+    monkeypatch.setattr(journal, "BYTES_MAX", 0)
+    with pytest.raises(LedgerError, match="full"):
         ledger.apply(big, at=NOW)
     ledger.recover()
     assert ledger.newest == 0
@@ -276,9 +277,9 @@ def test_the_last_point_of_a_metric_stream_is_durable_with_its_counts_or_not_at_
         Duplicate()
     ]
     ledger.store_points([old])
-    with contextlib.suppress(RuntimeError), ledger.transaction():
-        ledger._ingest(CustomerSubmission(make_batch(2, at=NOW), (LastPoint(b"c" * 16, 3 * 10**9, 0, (5,)),)), NOW)
-        raise RuntimeError
+    unstorable = LastPoint(b"c" * 16, 2**70, 0, (5,))
+    with pytest.raises(OverflowError):
+        ledger.apply([CustomerSubmission(make_batch(2, at=NOW), (unstorable,))], at=NOW)
     ledger.recover()
     ledger.close()
     again = Ledger(tmp_path)

@@ -76,7 +76,7 @@ async def test_backlogs_take_turns_and_a_repeat_keeps_its_place(monkeypatch):
     monkeypatch.setattr(backlogs, "QUEUED_BYTES_MAX", 3)
     ingested = []
 
-    async def ingest(body):
+    async def ingest(body, _relaxed):
         ingested.append(body)
         await asyncio.sleep(0)
         if ingested == [b"a", b"b"]:

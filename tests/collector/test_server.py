@@ -217,34 +217,6 @@ async def test_many_senders_at_once_share_commits(client: Client) -> None:
     assert times == sorted(times)
 
 
-async def test_a_full_disk_is_told_and_recovered_from(
-    config_of: Configure, monkeypatch: pytest.MonkeyPatch, caplog: Any
-) -> None:
-    """503 while nothing can be kept, one line in the log, and service again by itself when there is room."""
-    monkeypatch.setattr(housekeeping, "ROUND_SECONDS", 0.05)
-    config = config_of()
-    async with running(config):
-        pass
-    with monkeypatch.context() as full:
-        full.setattr(schema, "PRAGMAS", (*schema.PRAGMAS, "PRAGMA max_page_count = 25"))
-        async with running(config) as client:
-            big = make_batch(1, readings=make_batch().readings * 400)
-            status, answer = await client.post(big)
-            assert (status, answer["error"]) == (503, "storage_unavailable")
-            await client.post(big)
-            assert (await client.get("/ready"))[0] == 503
-            status, answer = await client.get("/v1/feed")
-            assert (status, "disk is full" in answer["detail"]) == (503, True)
-            full.setattr(schema, "PRAGMAS", schema.PRAGMAS[:-1])
-            for _ in range(100):
-                if (await client.get("/ready"))[0] == 200:
-                    break
-                await asyncio.sleep(0.02)
-            assert await client.post(big) == (200, {"status": "accepted"})
-            assert len((await client.get("/v1/feed"))[1]) == 1
-    assert caplog.text.count("ledger not writable") == 1
-
-
 async def test_a_taken_address_or_folder_is_an_error_at_once(config_of: Configure) -> None:
     """A second collector does not start half."""
     config = config_of()

@@ -40,18 +40,18 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Path:
     world.during(OUTAGE, 20.0, refused)
     judge, events = Evaluator(CfaConfig()), []
     ledger = Ledger(folder / "collector")
-    with ledger.transaction():
-        for entry in world.run(SECONDS):
-            events += judge.step(entry)
-            one = (
-                ScrapeSubmission(zone=entry.zone, readings=entry.readings, targets=entry.targets)
-                if entry.vantage is Vantage.SERVER
-                else Batch(
-                    host=entry.host, zone=entry.zone, boot="b", sequence=entry.cursor, sent_at=entry.received_at,
-                    readings=entry.readings,
-                )
-            )  # fmt: skip
-            ledger._ingest(one, entry.received_at)
+    for entry in world.run(SECONDS):
+        events += judge.step(entry)
+        one = (
+            ScrapeSubmission(zone=entry.zone, readings=entry.readings, targets=entry.targets)
+            if entry.vantage is Vantage.SERVER
+            else Batch(
+                host=entry.host, zone=entry.zone, boot="b", sequence=entry.cursor, sent_at=entry.received_at,
+                readings=entry.readings,
+            )
+        )  # fmt: skip
+        ledger.apply([one], at=entry.received_at, relaxed=True)
+    ledger.commit_pending()
     ledger.seal(at=START + 9000, after_seconds=600, reopened=True, limit=100)
     ledger.close()
     with StateStore(folder / "cfa" / "cfa.sqlite") as store:

@@ -10,6 +10,7 @@ import random
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
+from pathlib import Path
 
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.confirmation_requests import RequestHandler
@@ -54,7 +55,7 @@ class SimulatedCollector:
     async def start(self) -> None:
         """Start the collector and wait until it is ready."""
         ready = asyncio.Event()
-        ports = process.Ports(clock=time.time, session=new_session, listen=self._listening)
+        ports = process.Ports(clock=time.time, session=new_session, listen=self._listening, watch_disk=_ignore_disk)
         self._running = asyncio.create_task(process.run(self._config, ready, ports))
         await ready.wait()
 
@@ -132,6 +133,10 @@ class SimulatedCollector:
             requests = sum(sum(summary.counts.values()) for summary in entry.readings)
             self._write_trace("stored", f"{entry.cursor} of {entry.host}: {requests} requests")
         return entries
+
+
+async def _ignore_disk(_folder: Path, _component: str) -> None:
+    """Keep the real disk's free space out of the simulation."""
 
 
 async def _read_feed(collector: process.Collector, after: int, limit: int, wait_seconds: float) -> list[FeedEntry]:

@@ -1,0 +1,137 @@
+"""Decide what becomes of each submission: drop duplicates, judge the host's health, number the feed's entries (pure).
+
+All of this happens in memory, so it goes on while the ledger's file cannot be written.
+"""
+
+import contextlib
+import zlib
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+from collector.ingest import sequence
+from collector.ingest.batch import Duplicate, RejectedError, decide
+from collector.ingest.sequence import Ranges
+from collector.ingest.submission import (
+    LastPoint,
+    LedgerInput,
+    ScrapeSubmission,
+    Stored,
+    Submission,
+    WriteResult,
+    build_feed_entry,
+)
+from collector.ingest.uplink import UplinkFilter
+from collector.ledger.exclusion import Exclusion, select_excluded_readings
+from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
+from collector.ledger.pending import Admitted, Record
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.series import FeedEntry, Reading
+
+
+@dataclass(slots=True)
+class Intake:
+    """The state that these decisions need.
+
+    ``newest`` and ``received_at`` belong to the feed's newest entry. ``issued`` is the highest cursor that a reader
+    may have seen; it is above ``newest`` if entries were lost. ``has_lost_batches`` means that batches may have been
+    acknowledged and lost before this start.
+    """
+
+    newest: int
+    issued: int
+    received_at: float
+    seen: dict[tuple[str, str], Ranges]
+    spans: dict[str, HealthSpanRow]
+    exclusions: Sequence[Exclusion]
+    uplink_filter: UplinkFilter = field(default_factory=UplinkFilter)
+    has_lost_batches: bool = False
+    _seen_before: dict[tuple[str, str], Ranges] = field(default_factory=dict)
+    _spans_before: dict[str, HealthSpanRow | None] = field(default_factory=dict)
+
+    @contextlib.contextmanager
+    def undo_on_error(self) -> Iterator[None]:
+        """Forget what the block has admitted if it raises."""
+        before = (self.newest, self.issued, self.received_at)
+        self._seen_before, self._spans_before = {}, {}
+        try:
+            yield
+        except BaseException:
+            self.newest, self.issued, self.received_at = before
+            self.seen.update(self._seen_before)
+            for host, span in self._spans_before.items():
+                self.spans.pop(host, None)
+                self.spans.update({} if span is None else {host: span})
+            raise
+
+    def admit(self, submission: LedgerInput, at: float, admitted: list[Admitted], *, in_order: bool) -> WriteResult:
+        """Return the result for the sender, and append to ``admitted`` if the submission is new.
+
+        ``in_order`` means that the sender sends a batch only after all earlier ones were acknowledged.
+        """
+        if isinstance(submission, ScrapeSubmission):
+            entry, body = self.next_entry(submission, at, self._select_excluded(submission))
+            admitted.append((Record(entry.cursor, at, body, unobserved=submission.unobserved), entry))
+            return Stored(entry.cursor)
+        batch, points = (submission, ()) if isinstance(submission, Batch) else (submission.batch, submission.streams)
+        sender = (batch.host, batch.boot)
+        seen = self.seen.get(sender, ())
+        try:
+            decision = decide(batch, seen)
+        except RejectedError as rejection:
+            return rejection
+        if isinstance(decision, Duplicate):
+            return decision
+        self._seen_before.setdefault(sender, seen)
+        # The lost batches never come again, and their time is already recorded as unobserved.
+        closes_gap = in_order and self.has_lost_batches
+        self.seen[sender] = sequence.fill_below(decision.seen, batch.sequence) if closes_gap else decision.seen
+        return self._accept(batch, points, at, admitted)
+
+    def _accept(self, batch: Batch, points: tuple[LastPoint, ...], at: float, admitted: list[Admitted]) -> Stored:
+        recused, span = self._judge_health(batch, at)
+        batch = self.uplink_filter.apply(batch, at, trusted=not recused)
+        entry, body = self.next_entry(batch, at, () if recused else self._select_excluded(batch))
+        seen = self.seen[batch.host, batch.boot]
+        admitted.append((Record(entry.cursor, at, body, recused, batch.boot, seen, span, points=points), entry))
+        return Stored(entry.cursor, batch)
+
+    def _select_excluded(self, submission: Submission) -> tuple[Reading, ...]:
+        return select_excluded_readings(self.exclusions, submission.readings)
+
+    def next_entry(self, submission: Submission, at: float, excluded: Sequence[Reading]) -> tuple[FeedEntry, bytes]:
+        """Return the feed's next entry and its stored form."""
+        self.newest = self.issued = self.issued + 1
+        self.received_at = feed_time(self.received_at, at)
+        entry = build_feed_entry(submission, cursor=self.newest, received_at=self.received_at, excluded=tuple(excluded))
+        return entry, zlib.compress(codec.encode(entry), 1)
+
+    def _judge_health(self, batch: Batch, at: float) -> tuple[bool, HealthSpanRow | None]:
+        """Return whether the host's readings are untrusted, and the span to store for its health report.
+
+        Without a report, the host's previous one holds for a minute.
+        """
+        newest = self.spans.get(batch.host)
+        if batch.health is None:
+            return newest is not None and newest.recused and at <= newest.until + GAP_SECONDS, None
+        span = merge_report(newest, batch.health)
+        self._spans_before.setdefault(batch.host, newest)
+        self._note_span(batch.host, span)
+        return batch.health.recused, span
+
+    def _note_span(self, host: str, span: HealthSpanRow | None) -> None:
+        if span is not None and (host not in self.spans or span.until >= self.spans[host].until):
+            self.spans[host] = span
+
+    def replay(self, record: Record, entry: FeedEntry) -> None:
+        """Take over a submission that an earlier process run has admitted."""
+        self.newest = self.issued = entry.cursor
+        self.received_at = entry.received_at
+        if record.boot is not None:
+            self.seen[entry.host, record.boot] = record.seen
+        self._note_span(entry.host, record.span)
+
+    def skip_lost_cursors(self, at: float) -> None:
+        """Go on beyond any cursor that may have been served. The clock decides, since nothing could be written down."""
+        self.issued = max(self.issued + 1_000_000, int(at * 1000))

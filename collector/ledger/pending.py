@@ -1,0 +1,165 @@
+"""Accepted results that are not in the ledger's file yet, summed up so that one commit stores them cheaply (pure)."""
+
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from operator import itemgetter
+
+import msgspec
+
+from collector.ingest.sequence import Ranges
+from collector.ingest.submission import LastPoint
+from collector.ledger.health_spans import HealthSpanRow
+from fivenines_core.wire import codec
+from fivenines_core.wire.counts import OUTCOMES, WIDTH
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
+from fivenines_core.wire.series import FeedEntry, Reading, Series, Unobserved
+
+FEED_BYTES_MAX = 16 * 1024 * 1024
+FAILURE_BYTES_MAX = 16 * 1024 * 1024
+ROWS_MAX = 200_000
+MEMORY_FULL = "collector_full"
+"""The reason for counts that were dropped from memory while the ledger could not be written."""
+
+_COLUMN = {outcome: index for index, outcome in enumerate(OUTCOMES)}
+_ROW_OVERHEAD_BYTES = 200
+
+FeedRow = tuple[int, float, bytes]
+FailureRow = tuple[float, str, str, str, float, bool, bytes]
+
+
+class Record(msgspec.Struct, frozen=True, array_like=True):
+    """One accepted submission, as the journal stores it.
+
+    ``body`` is its compressed feed entry, and the other fields hold what that entry lacks. A scrape has no ``boot``.
+    """
+
+    cursor: int
+    at: float
+    body: bytes
+    recused: bool = False
+    boot: str | None = None
+    seen: Ranges = ()
+    span: HealthSpanRow | None = None
+    unobserved: tuple[Unobserved, ...] = ()
+    points: tuple[LastPoint, ...] = ()
+
+
+Admitted = tuple[Record, FeedEntry]
+
+
+@dataclass(frozen=True, slots=True)
+class FeedTail:
+    """All feed entries after the cursor ``after``. ``rows`` only grows, so any thread may read it."""
+
+    after: int
+    rows: list[FeedRow] = field(default_factory=list)
+
+    def select(self, after: int, limit: int) -> list[FeedRow]:
+        """Return up to ``limit`` entries after a cursor."""
+        first = bisect_right(self.rows, after, key=itemgetter(0))
+        return self.rows[first : first + limit]
+
+
+class Pending:
+    """Rows for each table of the ledger. ``after`` is the cursor of the feed entry that precedes them."""
+
+    def __init__(self, after: int, admitted: Iterable[Admitted] = ()) -> None:
+        self.feed = FeedTail(after)
+        self.feed_bytes = 0
+        self.first_at: float | None = None
+        self.counts: dict[Series, dict[tuple[int, bool], list[int]]] = {}
+        """Count vectors by series, then by interval and whether the host was recused."""
+        self.unobserved: Counter[tuple[int, str, str, str, str, str, str]] = Counter()
+        self.senders: dict[tuple[str, str], tuple[Ranges, float]] = {}
+        self.spans: dict[tuple[str, str, float, bool, tuple[str, ...]], float] = {}
+        self.failures: list[FailureRow] = []
+        self.points: dict[bytes, LastPoint] = {}
+        self._failure_bytes = self._count_rows = 0
+        for record, entry in admitted:
+            self.add(record, entry)
+
+    def __bool__(self) -> bool:
+        return bool(self.feed.rows or self.unobserved)
+
+    def add(self, record: Record, entry: FeedEntry) -> None:
+        """Add one submission."""
+        if self.first_at is None:
+            self.first_at = record.at
+        for reading in entry.readings:
+            self._add_counts(reading, record.recused)
+            if reading.failures and record.boot is not None:
+                self._add_failures(reading, record)
+        self.add_unobserved(entry.host, entry.zone, (*entry.unobserved, *record.unobserved))
+        if record.boot is not None:
+            self.senders[entry.host, record.boot] = (record.seen, record.at)
+        if (span := record.span) is not None:
+            key = (entry.host, entry.zone, span.since, span.recused, span.reasons)
+            self.spans[key] = max(span.until, self.spans.get(key, span.until))
+        for point in record.points:
+            if point.stream not in self.points or point.at_ns > self.points[point.stream].at_ns:
+                self.points[point.stream] = point
+        self.feed_bytes += len(record.body) + _ROW_OVERHEAD_BYTES
+        self.feed.rows.append((entry.cursor, entry.received_at, record.body))
+
+    def add_unobserved(self, host: str, zone: str, rows: Iterable[Unobserved]) -> None:
+        """Add probes without a usable result."""
+        for row in rows:
+            key = (interval_of(row.at), host, zone, row.endpoint, row.connection, row.operation, row.reason)
+            self.unobserved[key] += row.count
+
+    def _add_counts(self, reading: Reading, recused: bool) -> None:
+        rows, key = self.counts.setdefault(reading.series, {}), (interval_of(reading.at), recused)
+        vector = rows.get(key)
+        if vector is None:
+            vector = rows[key] = [0] * WIDTH
+            self._count_rows += 1
+        for outcome, count in reading.counts.items():
+            vector[_COLUMN[outcome]] += count
+        for column, count in enumerate(reading.latency, len(OUTCOMES)):
+            if count:
+                vector[column] += count
+
+    def _add_failures(self, reading: Reading, record: Record) -> None:
+        series = reading.series
+        for failure in reading.failures:
+            if failure.outcome is not Outcome.SUCCESS:  # a success is listed only if it carries a warning
+                body = codec.encode(failure)
+                row = (failure.at, series.host, series.zone, series.vantage, record.at, record.recused, body)
+                self.failures.append(row)
+                self._failure_bytes += len(body) + _ROW_OVERHEAD_BYTES
+
+    def enforce_limits(self) -> None:
+        """Drop the oldest feed entries and every other failure; beyond the limit of rows, the oldest counts too."""
+        while self.feed_bytes > FEED_BYTES_MAX and len(self.feed.rows) > 1:
+            half = len(self.feed.rows) // 2
+            self.feed = FeedTail(self.feed.rows[half - 1][0], self.feed.rows[half:])
+            self.feed_bytes = sum(len(body) + _ROW_OVERHEAD_BYTES for _, _, body in self.feed.rows)
+        if self._failure_bytes > FAILURE_BYTES_MAX:
+            self.failures = self.failures[::2]
+            self._failure_bytes = sum(len(row[-1]) + _ROW_OVERHEAD_BYTES for row in self.failures)
+        if self._count_rows + len(self.unobserved) > ROWS_MAX:
+            self._drop_older_counts()
+
+    def _drop_older_counts(self) -> None:
+        """Replace the rows of the older half of the intervals by one count of unobserved probes for each host."""
+        starts = sorted({key[0] for rows in (*self.counts.values(), self.unobserved) for key in rows})
+        last = starts[len(starts) // 2]
+        dropped: Counter[tuple[str, str]] = Counter()
+        for key in [key for key in self.unobserved if key[0] <= last]:
+            dropped[key[1], key[2]] += self.unobserved.pop(key)
+        for series, rows in self.counts.items():
+            for old in [old for old in rows if old[0] <= last]:
+                attempts = sum(rows.pop(old)[: len(OUTCOMES)])
+                dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
+                self._count_rows -= 1
+        self.counts = {series: rows for series, rows in self.counts.items() if rows}
+        for (host, zone), count in (+dropped).items():
+            self.unobserved[starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL] = count
+
+
+def has_failure(entry: FeedEntry) -> bool:
+    """Return whether the entry counts anything but successes."""
+    return any(outcome is not Outcome.SUCCESS for reading in entry.readings for outcome in reading.counts)

@@ -1,0 +1,167 @@
+"""Replace the ledger's file by a fresh copy, to repair it or to make an older file able to shrink (shell).
+
+The original is not touched until the copy is complete and durable, so a full disk or a kill costs nothing.
+"""
+
+import contextlib
+import os
+import shutil
+import sqlite3
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+from collector.ledger import schema
+from collector.ledger.file import LedgerError, is_damage, open_for_writing
+from collector.ledger.salvage import MAGIC, make_consistent, salvage_tables
+from fivenines_core.io.durable_files import sync_folder
+from fivenines_core.io.read_only_database import connect_read_only
+
+SPARE_BYTES = 1024 * 1024
+DAMAGED_FILES_MAX = 3
+
+_COUNTS = {
+    "running": "counts of the last minutes",
+    "sealed": "counts of finished intervals",
+    "series": "the names of counts",
+    "exclusions": "exclusions",
+    "unobserved": "counts of unobserved probes",
+}
+_DETAILS = {
+    "failures": "details of failures",
+    "fates": "routers' reports on failures",
+    "feed": "feed entries",
+    "health_spans": "canaries' health reports",
+    "senders": "numbers of received batches",
+    "streams": "last points of customers' metrics",
+    "reopened": "notes on intervals to seal again",
+    "exports": "records of exported intervals",
+    "manifests": "records of the history's files",
+    "identity": "the ledger's name",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Rebuilt:
+    """The result of a copy: the tables that may lack rows, and the name under which a damaged original is kept."""
+
+    incomplete: frozenset[str]
+    kept_as: Path | None
+
+    @property
+    def losses(self) -> list[str]:
+        """What may have been lost, in words."""
+        return [text for table, text in (_COUNTS | _DETAILS).items() if table in self.incomplete]
+
+    def describe(self) -> str:
+        """Return one line on a repair."""
+        lost = f"some of this may be lost: {', '.join(self.losses)}" if self.losses else "nothing was lost"
+        counts = "; all counts are intact" if self.losses and not self.incomplete & _COUNTS.keys() else ""
+        return f"the ledger was damaged and is repaired (the damaged file is {self.kept_as}); {lost}{counts}"
+
+
+def find_damage(path: Path) -> str:
+    """Read every page, and return the first damage found or an empty string. A collector may be running."""
+    try:
+        with contextlib.closing(connect_read_only(path)) as database:
+            (message,) = database.execute("PRAGMA quick_check(1)").fetchone()
+    except sqlite3.Error as error:
+        if not is_damage(error):
+            raise
+        return str(error)
+    return "" if message == "ok" else str(message).splitlines()[-1]
+
+
+def write_copy(path: Path, name: str, *, damaged: bool) -> Rebuilt:
+    """Copy the readable rows of the ledger ``name`` into a draft. Raises :class:`LedgerError`, leaving nothing behind."""
+    draft = path.with_suffix(".draft")
+    try:
+        _remove(draft)
+        _require_space(path)
+        with contextlib.closing(open_for_writing(draft)) as database:
+            database.execute("PRAGMA journal_mode = MEMORY")  # a WAL would need the same space again
+            incomplete = _copy_rows(path, database, name)
+        with draft.open("rb") as file:
+            os.fsync(file.fileno())
+    except (sqlite3.Error, OSError) as error:
+        _remove(draft)
+        raise LedgerError(f"{path} cannot be {'repaired' if damaged else 'compacted'}: {error}") from error
+    if not damaged and not incomplete:
+        return Rebuilt(frozenset(), None)
+    kept_as = path.with_suffix(time.strftime(".damaged-%Y%m%dT%H%M%SZ", time.gmtime()))
+    while kept_as.exists():
+        kept_as = Path(f"{kept_as}+")
+    return Rebuilt(frozenset(incomplete), kept_as)
+
+
+def _require_space(path: Path) -> None:
+    needed = path.stat().st_size
+    with contextlib.suppress(sqlite3.Error), contextlib.closing(connect_read_only(path)) as database:
+        query = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
+        (needed,) = database.execute(query).fetchone()
+    if shutil.disk_usage(path.parent).free < needed + SPARE_BYTES:
+        raise OSError(f"it needs {(needed + SPARE_BYTES) / 1e6:.0f} MB of free space")
+
+
+def _copy_rows(path: Path, database: sqlite3.Connection, name: str) -> set[str]:
+    database.execute("DELETE FROM identity")
+    unread = [table for table in (*_COUNTS, *_DETAILS) if not _copy_table(path, database, table)]
+    database.execute("BEGIN")
+    incomplete = salvage_tables(path, database, unread) if unread else set()
+    incomplete |= make_consistent(database)
+    if not database.execute("SELECT 1 FROM series UNION ALL SELECT 1 FROM identity").fetchone():
+        with path.open("rb") as file:
+            if not name and file.read(len(MAGIC)) != MAGIC:
+                raise OSError("it is not a ledger: move it away, a new one will be made")
+    if name:
+        incomplete.discard("identity")
+    database.execute("INSERT OR IGNORE INTO identity VALUES (1, coalesce(?, lower(hex(randomblob(6)))))", (name or None,))
+    database.execute("COMMIT")
+    return incomplete
+
+
+def _copy_table(path: Path, database: sqlite3.Connection, table: str) -> bool:
+    """Copy a table with SQLite; return False, having copied nothing, if it is damaged or of an older schema."""
+    try:
+        with contextlib.closing(connect_read_only(path)) as source:
+            if source.execute("PRAGMA user_version").fetchone() != (schema.VERSION,):
+                return False
+            rows = source.execute(f"SELECT * FROM {table}")  # noqa: S608
+            database.execute("BEGIN")
+            database.executemany(f"INSERT INTO {table} VALUES ({', '.join('?' * len(rows.description))})", rows)  # noqa: S608
+            database.execute("COMMIT")
+    except sqlite3.DatabaseError as error:
+        database.rollback()
+        is_unreadable = getattr(error, "sqlite_errorcode", None) in (None, sqlite3.SQLITE_IOERR_READ)
+        if not (is_damage(error) or is_unreadable or isinstance(error, sqlite3.IntegrityError)):
+            raise
+        return False
+    return True
+
+
+def replace_file(path: Path, rebuilt: Rebuilt) -> None:
+    """Put the draft in the place of the ledger's file, whose write connection must be closed."""
+    if rebuilt.kept_as is not None:
+        for old in sorted(path.parent.glob(f"{path.stem}.damaged-*[Z+]"))[: 1 - DAMAGED_FILES_MAX]:
+            _remove(old)
+    path.with_suffix(".draft").rename(path.with_suffix(".rebuilt"))
+    sync_folder(path.parent)
+    for suffix in ("", "-wal") if rebuilt.kept_as else ():
+        with contextlib.suppress(FileNotFoundError):
+            Path(f"{path}{suffix}").rename(f"{rebuilt.kept_as}{suffix}")
+    finish_replacement(path)
+
+
+def finish_replacement(path: Path) -> None:
+    """Complete a replacement, which a kill may have interrupted, and remove an unfinished draft."""
+    _remove(path.with_suffix(".draft"))
+    if path.with_suffix(".rebuilt").exists():
+        _remove(path, ("-wal", "-shm"))
+        sync_folder(path.parent)
+        path.with_suffix(".rebuilt").replace(path)
+        sync_folder(path.parent)
+
+
+def _remove(path: Path, suffixes: tuple[str, ...] = ("", "-wal", "-shm")) -> None:
+    for suffix in suffixes:
+        Path(f"{path}{suffix}").unlink(missing_ok=True)

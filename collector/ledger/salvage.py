@@ -1,0 +1,176 @@
+"""Copy what is readable of a damaged ledger into a new one, and make the result consistent (shell)."""
+
+import contextlib
+import os
+import sqlite3
+import struct
+import zlib
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from collector.ledger import columns, schema
+from collector.ledger.pages import Pages, Row
+from collector.ledger.sealing import RESTORED
+
+MAGIC = b"SQLite format 3\0"
+_DEFAULT_PAGE_BYTES = 4096
+_WAL_HEADER_BYTES, _FRAME_HEADER_BYTES = 32, 24
+_TYPES: dict[str, tuple[type, ...]] = {"INTEGER": (int,), "REAL": (int, float), "TEXT": (str,), "BLOB": (bytes,)}
+
+
+@dataclass(frozen=True, slots=True)
+class _Table:
+    """A table of the new ledger. ``key`` is the index of the column that holds the row id, if any."""
+
+    name: str
+    names: list[str]
+    types: list[tuple[type, ...]]
+    key: int | None
+    has_rowid: bool
+
+    def fits(self, rowid: int | None, row: Row) -> bool:
+        """Return whether a row has this table's shape. Rows from before an upgrade lack the last column."""
+        missing = len(self.names) - len(row)
+        if self.has_rowid != (rowid is not None) or missing not in (0, int(self.name in ("series", "sealed"))):
+            return False
+        return all(isinstance(value, types) for value, types in zip(row, self.types, strict=False))
+
+    def insert(self, database: sqlite3.Connection, rowid: int | None, row: Row) -> None:
+        """Insert a row that fits, unless its key is taken."""
+        defaults = {"series": ["attempt"], "sealed": [""]}.get(self.name, []) if len(row) < len(self.names) else []
+        values = [rowid if index == self.key else value for index, value in enumerate([*row, *defaults])]
+        database.execute(f"INSERT OR IGNORE INTO main.{self.name} VALUES ({', '.join('?' * len(values))})", values)  # noqa: S608
+
+
+def _describe(database: sqlite3.Connection, name: str) -> _Table:
+    info = database.execute(f"PRAGMA main.table_info({name})").fetchall()
+    (sql,) = database.execute("SELECT sql FROM main.sqlite_master WHERE name = ?", (name,)).fetchone()
+    has_rowid, keys = "WITHOUT ROWID" not in sql, [row[0] for row in info if row[5]]
+    key = keys[0] if has_rowid and len(keys) == 1 else None
+    types = [
+        (type(None),) if index == key else _TYPES[kind] + (() if is_required or is_key else (type(None),))
+        for index, _, kind, is_required, _, is_key in info
+    ]
+    return _Table(name, [row[1] for row in info], types, key, has_rowid)
+
+
+def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[str]) -> set[str]:
+    """Fill the tables ``names`` from the pages of ``path``; return those that may be incomplete."""
+    with _open_pages(path) as pages:
+        entries = [row for number in pages.walk(1) for _, row in pages.rows(number) if len(row) == 5]
+        has_schema, trees, incomplete = not pages.faults, {}, set()
+        for _, name, _, root, _ in entries:
+            faults = pages.faults
+            trees[name] = pages.walk(root) if isinstance(root, int) else []
+            if pages.faults > faults:
+                incomplete.add(str(name))
+        tables = [_describe(database, name) for name in names]
+        for table in tables:
+            faults = pages.faults
+            for rowid, row in (found for number in trees.get(table.name, ()) for found in pages.rows(number)):
+                if table.fits(rowid, row):
+                    table.insert(database, rowid, row)
+                else:
+                    incomplete.add(table.name)
+            if pages.faults > faults or (table.name not in trees and not has_schema):
+                incomplete.add(table.name)
+        _adopt_orphans(pages, database, [table for table in tables if table.name in incomplete])
+    return incomplete & set(names)
+
+
+def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Table]) -> None:
+    """Insert the rows of orphaned pages into the table whose shape they have."""
+    running: list[tuple[_Table, Row]] = []
+    for number in pages.orphans() if tables else ():
+        for rowid, row in pages.rows(number):
+            table = next((table for table in tables if table.fits(rowid, row)), None)
+            if table is not None and table.name == "running":
+                running.append((table, row))
+            elif table is not None:
+                table.insert(database, rowid, row)
+    # An orphan may be an outdated page: its counts may have grown since, or have been sealed.
+    sealed = {start for (start,) in database.execute("SELECT start FROM main.sealed UNION SELECT start FROM main.exports")}
+    for table, row in sorted(running, key=lambda found: found[1], reverse=True):
+        if row[0] not in sealed:
+            table.insert(database, None, row)
+
+
+@contextlib.contextmanager
+def _open_pages(path: Path) -> Iterator[Pages]:
+    """Open the file's pages, preferring their committed versions in the write-ahead log."""
+    wal_path = Path(f"{path}-wal")
+    wal = wal_path.read_bytes() if wal_path.exists() else b""
+    with path.open("rb") as file:
+        header = file.read(100)
+        size = int.from_bytes(header[16:18]) if header.startswith(MAGIC) else 0
+        size = size if size >= 512 and size.bit_count() == 1 else _DEFAULT_PAGE_BYTES
+        newer = _index_wal(wal, size)
+
+        def read(number: int) -> bytes:
+            if number in newer:
+                return wal[newer[number] : newer[number] + size]
+            try:
+                return os.pread(file.fileno(), size, (number - 1) * size)
+            except OSError:  # a bad sector
+                return b""
+
+        yield Pages(read, max([path.stat().st_size // size, *newer]), size)
+
+
+def _index_wal(wal: bytes, size: int) -> dict[int, int]:
+    """Return the offset of each page's newest committed version in a write-ahead log."""
+    committed: dict[int, int] = {}
+    uncommitted: dict[int, int] = {}
+    step = _FRAME_HEADER_BYTES + size
+    for offset in range(_WAL_HEADER_BYTES, len(wal) - step + 1, step):
+        number, is_commit, salt = struct.unpack_from(">II8s", wal, offset)
+        if salt != wal[16:24]:
+            break
+        uncommitted[number] = offset + _FRAME_HEADER_BYTES
+        if is_commit:
+            committed |= uncommitted
+            uncommitted.clear()
+    return committed
+
+
+def make_consistent(database: sqlite3.Connection) -> set[str]:
+    """Delete rows with damaged contents, and fill the holes in series and versions; return the tables concerned."""
+    incomplete, series_count = set(), 0
+    database.create_function("is_intact", 1, _is_intact)
+    for table, condition in (
+        ("feed", "is_intact(body)"),
+        ("sealed", "is_intact(body) AND is_intact(summary)"),
+        ("failures", "json_valid(CAST(observation AS TEXT))"),
+    ):
+        if database.execute(f"DELETE FROM main.{table} WHERE NOT ({condition})").rowcount:  # noqa: S608
+            incomplete.add(table)
+    for bodies in database.execute("SELECT body, summary FROM main.sealed"):
+        series_count = max(series_count, *(int(columns.unpack_table(body)[0].max(initial=0)) for body in bodies))
+    query = "SELECT max(n) FROM (SELECT max(series) AS n FROM main.running UNION SELECT max(id) FROM main.series)"
+    series_count = max(series_count, database.execute(query).fetchone()[0] or 0)
+    present = {number for (number,) in database.execute("SELECT id FROM main.series")}
+    for number in set(range(1, series_count + 1)) - present:
+        # Whose counts these are is unknown, so they must not be mistaken for a service's attempts.
+        known = {"vantage": "canary", "host": "", "zone": "", "operation": "check", "level": "confirm"}
+        known["table"] = f"(lost series {number})"
+        database.execute(schema.ADD_SERIES, (number, *map(known.get, schema.SERIES_COLUMNS)))
+        incomplete.add("series")
+    while database.execute(_FILL_VERSION, (RESTORED,)).rowcount:
+        incomplete.add("sealed")
+    return incomplete
+
+
+_FILL_VERSION = (
+    "INSERT INTO main.sealed SELECT start, version - 1, sealed_at, summary, body, ? FROM main.sealed AS later"
+    " WHERE version > 1 AND (start, version - 1) NOT IN"
+    " (SELECT start, version FROM main.sealed UNION SELECT start, version FROM main.exports)"
+)
+
+
+def _is_intact(body: bytes) -> bool:
+    try:
+        zlib.decompress(body)
+    except (zlib.error, TypeError):
+        return False
+    return True

@@ -1,0 +1,104 @@
+"""Move rows between the ledger's tables and its state in memory (shell)."""
+
+import json
+import math
+import sqlite3
+from collections import Counter
+from dataclasses import replace
+
+from collector.ingest.submission import COLLECTOR, LastPoint
+from collector.ledger import schema
+from collector.ledger.exclusion import select_in_force
+from collector.ledger.health_spans import HealthSpanRow
+from collector.ledger.intake import Intake
+from collector.ledger.pending import Pending
+from collector.ledger.sealing import read_exclusions
+from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import Connection, Level, Vantage
+from fivenines_core.wire.series import Series
+
+LOST = "collector_lost"
+"""The reason for probes whose results may have been acknowledged, and then lost with the collector's memory."""
+LOST_SECONDS_MAX = 86400.0
+
+_EXTEND_SPAN = (
+    "UPDATE health_spans SET until = max(until, ?4) WHERE host = ?1 AND until >= ?3"
+    " AND zone = ?2 AND since = ?3 AND recused = ?5 AND reasons = ?6"
+)
+
+
+def load_intake(database: sqlite3.Connection) -> Intake:
+    """Return the intake's state as of the last commit."""
+    query = database.execute
+    newest, at = query("SELECT cursor, received_at FROM feed ORDER BY cursor DESC LIMIT 1").fetchone() or (0, 0.0)
+    (issued,) = query("SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = 'feed'").fetchone()
+    seen = {
+        (host, boot): tuple((first, last) for first, last in json.loads(ranges))
+        for host, boot, ranges in query("SELECT host, boot, seen FROM senders")
+    }
+    spans = {
+        host: HealthSpanRow(since, until, bool(recused), tuple(json.loads(reasons)))
+        for host, since, until, recused, reasons in query(
+            "SELECT host, since, max(until), recused, reasons FROM health_spans GROUP BY host"
+        )
+    }
+    return Intake(newest, max(newest, issued), at, seen, spans, select_in_force(read_exclusions(database)))
+
+
+def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending) -> None:
+    """Write pending rows; call this within a transaction."""
+    counts = []
+    for series, rows in pending.counts.items():
+        # The ledger omits the software version, because each deployment would double its series.
+        number = registry.intern(series if series.software_version is None else replace(series, software_version=None))
+        counts += [(start, number, int(recused), *vector) for (start, recused), vector in rows.items()]
+    database.executemany(schema.ADD_RUNNING, counts)
+    database.executemany("INSERT INTO feed VALUES (?, ?, ?)", pending.feed.rows)
+    senders = [(*sender, json.dumps(seen), at) for sender, (seen, at) in pending.senders.items()]
+    database.executemany("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", senders)
+    database.executemany(schema.ADD_UNOBSERVED, [(*key, count) for key, count in pending.unobserved.items()])
+    database.executemany("INSERT INTO failures VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", pending.failures)
+    for (host, zone, since, recused, reasons), until in pending.spans.items():
+        row = (host, zone, since, until, recused, json.dumps(reasons))
+        if not database.execute(_EXTEND_SPAN, row).rowcount:
+            database.execute("INSERT INTO health_spans VALUES (NULL, ?, ?, ?, ?, ?, ?)", row)
+    store_points(database, list(pending.points.values()))
+
+
+def store_points(database: sqlite3.Connection, points: list[LastPoint]) -> None:
+    """Write the last points of metric streams; call this within a transaction."""
+    rows = [(point.stream, point.at_ns, point.start_ns, json.dumps(point.values)) for point in points]
+    database.executemany(schema.UPSERT_POINT, rows)
+
+
+def store_issued_cursor(database: sqlite3.Connection, cursor: int) -> None:
+    """Record that no cursor up to this one may be used again; call this within a transaction."""
+    database.execute("DELETE FROM sqlite_sequence WHERE name = 'feed'")
+    database.execute("INSERT INTO sqlite_sequence VALUES ('feed', ?)", (cursor,))
+
+
+def record_lost_time(
+    database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending, since: float, until: float
+) -> None:
+    """Add to ``pending`` an estimate of the probes in a span whose results are lost, from the rate just before it."""
+    attempts: Counter[tuple[Series, int]] = Counter()
+    first = interval_of(since) - INTERVAL_SECONDS
+    for start, number, _, *vector in database.execute("SELECT * FROM running WHERE start >= ?", (first,)):
+        attempts[registry.get(number), start] += sum(vector[: len(OUTCOMES)])
+    for series, rows in pending.counts.items():
+        attempts.update({(series, start): sum(row[: len(OUTCOMES)]) for (start, _), row in rows.items() if start >= first})
+    cells: Counter[tuple[str, str, str, str, str]] = Counter()
+    for (series, _), count in attempts.items():
+        if series.level is Level.ATTEMPT and series.vantage is Vantage.CANARY:
+            connection = series.connection or Connection.FRESH
+            cells[series.host, series.zone, series.endpoint or "", connection, series.operation] += count
+        elif series.vantage is Vantage.SERVER:  # unobserved scrapes are counted, not the requests in them
+            cells[COLLECTOR, series.zone, series.host, Connection.POOLED, series.operation] = 1
+    observed_seconds = max(1.0, since - min((start for _, start in attempts), default=first))
+    until = min(until, since + LOST_SECONDS_MAX)
+    for start in range(interval_of(since), math.ceil(until), INTERVAL_SECONDS):
+        seconds = min(until, start + INTERVAL_SECONDS) - max(since, start)
+        for cell, count in cells.items():
+            pending.unobserved[start, *cell, LOST] += max(1, math.ceil(count * seconds / observed_seconds))
