@@ -32,6 +32,7 @@ from collector.queries.ledger import LedgerReader
 from collector.scrape.scraper import Scraper
 from collector.scrape.server_outcomes import ServerOutcomeJoiner
 from fivenines_core.io import disk_watch
+from fivenines_core.model.renames import Renames
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -107,9 +108,13 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
 def build(config: CollectorConfig, ports: Ports) -> Collector:
     """Create and wire all components without starting any. Call it on the loop, and close the result afterwards."""
     clock, access = ports.clock, load_access(config)
-    ledger = Ledger(config.data_dir, clock)
+    renames = Renames(config.renamed)
+    ledger = Ledger(config.data_dir, renames=renames, clock=clock)
     history = _open_history_if_enabled(config)
-    writer, reader = LedgerWriter(ledger, clock=clock), LedgerReader(config.data_dir, history, ledger.feed_tail)
+    writer, reader = (
+        LedgerWriter(ledger, clock=clock),
+        LedgerReader(config.data_dir, history, renames=renames, feed_tail=ledger.feed_tail),
+    )
     registry = CollectorRegistry()
     metrics = Metrics(registry)
     confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
@@ -122,7 +127,13 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     writer.status.on_stored = _combine_listeners(
         joiner.on_stored, confirmations.on_stored, *([totals_collector.record] if totals_collector else [])
     )
-    tasks = [counters.run, scraper.run, joiner.run, customers.run, Housekeeper(config, writer, metrics, clock=clock).run]
+    tasks = [
+        counters.run,
+        scraper.run,
+        joiner.run,
+        customers.run,
+        Housekeeper(config, writer, metrics, clock=clock).run,
+    ]
     tasks += [FileUpkeep(ledger, writer, clock).run, partial(ports.watch_disk, config.data_dir, "collector")]
     if history is not None:
         from collector.history.retention import HistoryMaintainer  # noqa: PLC0415 (loaded with the history)

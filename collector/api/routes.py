@@ -106,7 +106,7 @@ class CollectorApi:
 
     def build_application(self) -> web.Application:
         """Build the aiohttp application with all routes."""
-        application = web.Application(middlewares=[self._guard])
+        application = web.Application(middlewares=[self._guard, self._serve_current_data])
         application.router.add_post(
             "/v1/batches", self._post_batch, expect_handler=make_expect_handler(MAX_BODY_BYTES, self._access.may_write)
         )
@@ -138,9 +138,6 @@ class CollectorApi:
         try:
             if not self._is_reader_lease_request(request):
                 self._access.check(request)
-            is_query = request.method == "GET" and not request.path.startswith("/v1/counters")
-            if is_query and request.path not in _QUERIES_WITHOUT_COMMIT:
-                await self._writer.commit_pending()
             return await handler(request)
         except RequestRejected:
             if request.path == "/v1/batches":
@@ -158,10 +155,6 @@ class CollectorApi:
             )
         except StorageUnavailableError as error:
             return _error_response(503, "storage_unavailable", str(error))
-        except sqlite3.DatabaseError as error:
-            if is_damage(error):
-                await self._writer.report_damage(str(error))
-            return _error_response(503, "storage_unavailable", f"the ledger cannot be read: {error}")
         except HistoryUnavailable as error:
             return _error_response(503, "history_unavailable", str(error))
         except web.HTTPException:
@@ -169,6 +162,19 @@ class CollectorApi:
         except Exception:
             logger.exception("%s %s failed", request.method, request.path)
             return _error_response(500, "internal", "this is a fault of the collector; its log has the details")
+
+    @web.middleware
+    async def _serve_current_data(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """Commit pending results before a query, and have the ledger repaired if the query finds it damaged."""
+        is_query = request.method == "GET" and not request.path.startswith("/v1/counters")
+        if is_query and request.path not in _QUERIES_WITHOUT_COMMIT:
+            await self._writer.commit_pending()
+        try:
+            return await handler(request)
+        except sqlite3.DatabaseError as error:
+            if is_damage(error):
+                await self._writer.report_damage(str(error))
+            raise StorageUnavailableError(f"the ledger cannot be read: {error}") from error
 
     def _is_reader_lease_request(self, request: web.Request) -> bool:
         """Return whether this is a lease request made with the read token.

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from collector.config.customers import CustomersConfig
 from collector.config.jetstream import JetStreamIntakeConfig
@@ -59,6 +60,8 @@ class CollectorConfig(BaseModel):
         Path(".fivenines/collector"),
         description="The folder that holds the ledger, the collector's database of request counts.",
     )
+    renamed: SkipJsonSchema[dict[str, str]] = {}
+    """Maps each former name of a service to its current name. It is derived from ``was``."""
     token_file: Path | None = Field(
         None,
         description="The file with the bearer token that clients must present to write or read. If unset, only "

@@ -1,5 +1,6 @@
 """Lock the collector's data folder, and open, create or upgrade the ledger's SQLite file (shell)."""
 
+import contextlib
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,6 +10,7 @@ import msgspec
 
 from collector.ledger import schema
 from fivenines_core.io import data_folder
+from fivenines_core.io.durable_files import make_folder
 from fivenines_core.wire.series import Series
 
 FILE_NAME = "ledger.db"
@@ -48,6 +50,8 @@ def database_path(folder: Path) -> Path:
 def lock(folder: Path) -> IO[str]:
     """Lock ``folder`` until the returned file is closed; raises :class:`LedgerError` if another process holds it."""
     try:
+        with contextlib.suppress(OSError):  # locking explains the error
+            make_folder(folder, 0o700)
         return data_folder.lock(folder, "collector")
     except OSError as error:
         raise LedgerError(str(error)) from error

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from collector.ingest import sequence
 from collector.ingest.batch import Duplicate, RejectedError, decide
+from collector.ingest.cut_off import CutOffDetector, Retraction
 from collector.ingest.sequence import Ranges
 from collector.ingest.submission import (
     LastPoint,
@@ -25,8 +26,10 @@ from collector.ledger.exclusion import Exclusion, select_excluded_readings
 from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
 from collector.ledger.pending import Admitted, Record
 from fivenines_core.wire import codec
-from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH, Batch
+from fivenines_core.wire.counts import collect, counts_of
 from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.observation import Level
 from fivenines_core.wire.series import FeedEntry, Reading
 
 
@@ -60,6 +63,8 @@ class Intake:
         except BaseException:
             self.newest, self.issued, self.received_at = before
             self.seen.update(self._seen_before)
+            if self._seen_before:
+                self.uplink_filter.centre = CutOffDetector()  # it must not retract failures that were never stored
             for host, span in self._spans_before.items():
                 self.spans.pop(host, None)
                 self.spans.update({} if span is None else {host: span})
@@ -71,7 +76,7 @@ class Intake:
         ``in_order`` means that the sender sends a batch only after all earlier ones were acknowledged.
         """
         if isinstance(submission, ScrapeSubmission):
-            entry, body = self.next_entry(submission, at, self._select_excluded(submission))
+            entry, body = self._next_entry(submission, at, self._select_excluded(submission))
             admitted.append((Record(entry.cursor, at, body, unobserved=submission.unobserved), entry))
             return Stored(entry.cursor)
         batch, points = (submission, ()) if isinstance(submission, Batch) else (submission.batch, submission.streams)
@@ -92,15 +97,37 @@ class Intake:
     def _accept(self, batch: Batch, points: tuple[LastPoint, ...], at: float, admitted: list[Admitted]) -> Stored:
         recused, span = self._judge_health(batch, at)
         batch = self.uplink_filter.apply(batch, at, trusted=not recused)
-        entry, body = self.next_entry(batch, at, () if recused else self._select_excluded(batch))
+        entry, body = self._next_entry(batch, at, () if recused else self._select_excluded(batch))
         seen = self.seen[batch.host, batch.boot]
         admitted.append((Record(entry.cursor, at, body, recused, batch.boot, seen, span, points=points), entry))
+        if retraction := self.uplink_filter.centre.find_retraction():
+            admitted += self._retract(retraction, at)
         return Stored(entry.cursor, batch)
+
+    def _retract(self, retraction: Retraction, at: float) -> list[Admitted]:
+        """Take the failures of a centre that was cut off out of the counts, and notify the alarm engine."""
+        readings = tuple(
+            Reading(series=key.series, at=key.start, counts=counts_of(counts))
+            for key, counts in collect(retraction.readings, recused=False).items()
+        )
+        planned = [each for each in readings if each.series.level is Level.ATTEMPT]
+        changes = [each for each in planned if not select_excluded_readings(self.exclusions, [each])]
+        admitted = self.announce_exclusion_changes(changes, at)
+        entry, body = self._next_entry(ScrapeSubmission(zone="", cut_off=retraction.cut_off), at, ())
+        return [*admitted, (Record(entry.cursor, at, body, retracted=readings), entry)]
+
+    def announce_exclusion_changes(self, changes: Sequence[Reading], at: float) -> list[Admitted]:
+        """Return feed entries with counts that were taken out of the statistics, or put back."""
+        entries = (
+            self._next_entry(ScrapeSubmission(zone=""), at, changes[first : first + MAX_READINGS_PER_BATCH])
+            for first in range(0, len(changes), MAX_READINGS_PER_BATCH)
+        )
+        return [(Record(entry.cursor, at, body), entry) for entry, body in entries]
 
     def _select_excluded(self, submission: Submission) -> tuple[Reading, ...]:
         return select_excluded_readings(self.exclusions, submission.readings)
 
-    def next_entry(self, submission: Submission, at: float, excluded: Sequence[Reading]) -> tuple[FeedEntry, bytes]:
+    def _next_entry(self, submission: Submission, at: float, excluded: Sequence[Reading]) -> tuple[FeedEntry, bytes]:
         """Return the feed's next entry and its stored form."""
         self.newest = self.issued = self.issued + 1
         self.received_at = feed_time(self.received_at, at)

@@ -21,7 +21,7 @@ import numpy as np
 
 from collector.ingest.downtime import LastActivity
 from collector.ingest.server_outcome import ServerOutcome
-from collector.ingest.submission import LastPoint, LedgerInput, ScrapeSubmission, WriteResult
+from collector.ingest.submission import LastPoint, LedgerInput, WriteResult
 from collector.ledger import columns, rebuild, tables
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion
@@ -42,7 +42,7 @@ from collector.ledger.rebuild import Rebuilt
 from collector.ledger.sealing import RESTORED, Sealer
 from collector.ledger.series_numbers import SeriesRegistry
 from collector.ledger.uplink_restore import restore_uplink_filter
-from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH
+from fivenines_core.model.renames import NO_RENAMES, Renames
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
@@ -57,11 +57,11 @@ class Ledger:
     and ``is_paused`` that the file is merely being copied. ``repair`` describes the last repair of this process run.
     """
 
-    def __init__(self, folder: Path, clock: Callable[[], float] = time.time) -> None:
+    def __init__(self, folder: Path, renames: Renames = NO_RENAMES, clock: Callable[[], float] = time.time) -> None:
         self.path = database_path(folder)
         self.problem, self.is_damaged, self.is_paused = "", False, False
         self.repair: Rebuilt | None = None
-        self._clock = clock
+        self._renames, self._clock = renames, clock
         self._database = sqlite3.connect(":memory:", check_same_thread=False)
         with contextlib.ExitStack() as on_error:
             on_error.callback(lambda: self._database.close())  # noqa: PLW0108 (the connection is replaced)
@@ -92,7 +92,7 @@ class Ledger:
     def _load(self, database: sqlite3.Connection) -> None:
         self._use(database)
         self.name = read_ledger_name(database)
-        self._intake = tables.load_intake(database)
+        self._intake = tables.load_intake(database, self.sealer.exclusions)
         self._intake.uplink_filter = restore_uplink_filter(database, self.received_at)
         self.read_last_points(-1)  # damage must show now: the receivers cannot start without these
 
@@ -104,7 +104,7 @@ class Ledger:
 
     def _load_series(self) -> None:
         self.series_registry = SeriesRegistry(self._database)
-        self.sealer = Sealer(self._database, self.series_registry)
+        self.sealer = Sealer(self._database, self.series_registry, self._renames)
 
     def _resume(self) -> None:
         """Take over what the previous process run left in the journal, and account for what it may have lost."""
@@ -361,10 +361,8 @@ class Ledger:
 
     def _publish_exclusion_changes(self, changes: Sequence[Reading], at: float) -> None:
         """Append feed entries with the count changes caused by an exclusion or its undoing."""
-        for first in range(0, len(changes), MAX_READINGS_PER_BATCH):
-            excluded = changes[first : first + MAX_READINGS_PER_BATCH]
-            entry, body = self._intake.next_entry(ScrapeSubmission(zone=""), at, excluded)
-            self._database.execute("INSERT INTO feed VALUES (?, ?, ?)", (entry.cursor, entry.received_at, body))
+        admitted = self._intake.announce_exclusion_changes(changes, at)
+        tables.store_pending(self._database, self.series_registry, Pending(0, admitted))
 
     def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return each ``(start, version)`` that exists only in the history and is needed to build a new version."""

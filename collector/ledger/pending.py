@@ -3,19 +3,20 @@
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from operator import itemgetter
 
 import msgspec
 
 from collector.ingest.sequence import Ranges
 from collector.ingest.submission import LastPoint
+from collector.ingest.uplink import NO_UPLINK
 from collector.ledger.health_spans import HealthSpanRow
 from fivenines_core.wire import codec
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
-from fivenines_core.wire.series import FeedEntry, Reading, Series, Unobserved
+from fivenines_core.wire.series import CutOff, FeedEntry, Reading, Series, Unobserved
 
 FEED_BYTES_MAX = 16 * 1024 * 1024
 FAILURE_BYTES_MAX = 16 * 1024 * 1024
@@ -34,6 +35,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     """One accepted submission, as the journal stores it.
 
     ``body`` is its compressed feed entry, and the other fields hold what that entry lacks. A scrape has no ``boot``.
+    ``retracted`` are the stored failures that the entry's ``cut_off`` has caused.
     """
 
     cursor: int
@@ -45,6 +47,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     span: HealthSpanRow | None = None
     unobserved: tuple[Unobserved, ...] = ()
     points: tuple[LastPoint, ...] = ()
+    retracted: tuple[Reading, ...] = ()
 
 
 Admitted = tuple[Record, FeedEntry]
@@ -77,6 +80,7 @@ class Pending:
         self.spans: dict[tuple[str, str, float, bool, tuple[str, ...]], float] = {}
         self.failures: list[FailureRow] = []
         self.points: dict[bytes, LastPoint] = {}
+        self.cut_offs: list[CutOff] = []
         self._failure_bytes = self._count_rows = 0
         for record, entry in admitted:
             self.add(record, entry)
@@ -101,6 +105,8 @@ class Pending:
         for point in record.points:
             if point.stream not in self.points or point.at_ns > self.points[point.stream].at_ns:
                 self.points[point.stream] = point
+        if entry.cut_off is not None:
+            self._retract(entry.cut_off, record.retracted)
         self.feed_bytes += len(record.body) + _ROW_OVERHEAD_BYTES
         self.feed.rows.append((entry.cursor, entry.received_at, record.body))
 
@@ -109,6 +115,18 @@ class Pending:
         for row in rows:
             key = (interval_of(row.at), host, zone, row.endpoint, row.connection, row.operation, row.reason)
             self.unobserved[key] += row.count
+
+    def _retract(self, cut_off: CutOff, readings: Iterable[Reading]) -> None:
+        """Turn failures into unobserved probes. They are subtracted like late data, so a sealed interval is reopened."""
+        self.cut_offs.append(cut_off)
+        for reading in readings:
+            series, counts = reading.series, reading.counts
+            self._add_counts(replace(reading, counts={outcome: -count for outcome, count in counts.items()}), False)
+            if series.level is Level.ATTEMPT:
+                cell = (series.endpoint or "", series.connection or Connection.FRESH, series.operation)
+                self.unobserved[interval_of(reading.at), series.host, series.zone, *cell, NO_UPLINK] += sum(
+                    counts.values()
+                )
 
     def _add_counts(self, reading: Reading, recused: bool) -> None:
         rows, key = self.counts.setdefault(reading.series, {}), (interval_of(reading.at), recused)
@@ -161,5 +179,6 @@ class Pending:
 
 
 def has_failure(entry: FeedEntry) -> bool:
-    """Return whether the entry counts anything but successes."""
-    return any(outcome is not Outcome.SUCCESS for reading in entry.readings for outcome in reading.counts)
+    """Return whether the entry counts anything but successes, or retracts failures."""
+    outcomes = (outcome for reading in entry.readings for outcome, count in reading.counts.items() if count)
+    return entry.cut_off is not None or any(outcome is not Outcome.SUCCESS for outcome in outcomes)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from collector.ledger import schema
 from collector.ledger.file import LedgerError, is_damage, open_for_writing
-from collector.ledger.salvage import MAGIC, make_consistent, salvage_tables
+from collector.ledger.salvage import MAGIC, has_damaged_rows, make_consistent, salvage_tables
 from fivenines_core.io.durable_files import sync_folder
 from fivenines_core.io.read_only_database import connect_read_only
 
@@ -60,11 +60,16 @@ class Rebuilt:
         return f"the ledger was damaged and is repaired (the damaged file is {self.kept_as}); {lost}{counts}"
 
 
-def find_damage(path: Path) -> str:
-    """Read every page, and return the first damage found or an empty string. A collector may be running."""
+def find_damage(path: Path, *, thorough: bool = False) -> str:
+    """Read every page, and return the first damage found or an empty string. A collector may be running.
+
+    ``thorough`` also compares the indexes with their tables, and checks the rows' contents.
+    """
     try:
         with contextlib.closing(connect_read_only(path)) as database:
-            (message,) = database.execute("PRAGMA quick_check(1)").fetchone()
+            (message,) = database.execute(f"PRAGMA {'integrity' if thorough else 'quick'}_check(1)").fetchone()
+            if thorough and message == "ok" and has_damaged_rows(database):
+                return "a row's contents are damaged"
     except sqlite3.Error as error:
         if not is_damage(error):
             raise
@@ -115,7 +120,9 @@ def _copy_rows(path: Path, database: sqlite3.Connection, name: str) -> set[str]:
                 raise OSError("it is not a ledger: move it away, a new one will be made")
     if name:
         incomplete.discard("identity")
-    database.execute("INSERT OR IGNORE INTO identity VALUES (1, coalesce(?, lower(hex(randomblob(6)))))", (name or None,))
+    database.execute(
+        "INSERT OR IGNORE INTO identity VALUES (1, coalesce(?, lower(hex(randomblob(6)))))", (name or None,)
+    )
     database.execute("COMMIT")
     return incomplete
 

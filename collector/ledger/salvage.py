@@ -16,6 +16,11 @@ from collector.ledger.sealing import RESTORED
 MAGIC = b"SQLite format 3\0"
 _DEFAULT_PAGE_BYTES = 4096
 _WAL_HEADER_BYTES, _FRAME_HEADER_BYTES = 32, 24
+_INTACT = {
+    "feed": "is_intact(body)",
+    "sealed": "is_intact(body) AND is_intact(summary)",
+    "failures": "json_valid(CAST(observation AS TEXT))",
+}
 _TYPES: dict[str, tuple[type, ...]] = {"INTEGER": (int,), "REAL": (int, float), "TEXT": (str,), "BLOB": (bytes,)}
 
 
@@ -90,7 +95,9 @@ def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Tab
             elif table is not None:
                 table.insert(database, rowid, row)
     # An orphan may be an outdated page: its counts may have grown since, or have been sealed.
-    sealed = {start for (start,) in database.execute("SELECT start FROM main.sealed UNION SELECT start FROM main.exports")}
+    sealed = {
+        start for (start,) in database.execute("SELECT start FROM main.sealed UNION SELECT start FROM main.exports")
+    }
     for table, row in sorted(running, key=lambda found: found[1], reverse=True):
         if row[0] not in sealed:
             table.insert(database, None, row)
@@ -134,15 +141,18 @@ def _index_wal(wal: bytes, size: int) -> dict[int, int]:
     return committed
 
 
+def has_damaged_rows(database: sqlite3.Connection) -> bool:
+    """Return whether a row's contents are damaged, which SQLite's own checks do not notice."""
+    database.create_function("is_intact", 1, _is_intact)
+    queries = (f"SELECT 1 FROM {table} WHERE NOT ({condition})" for table, condition in _INTACT.items())  # noqa: S608
+    return any(database.execute(query).fetchone() for query in queries)
+
+
 def make_consistent(database: sqlite3.Connection) -> set[str]:
     """Delete rows with damaged contents, and fill the holes in series and versions; return the tables concerned."""
     incomplete, series_count = set(), 0
     database.create_function("is_intact", 1, _is_intact)
-    for table, condition in (
-        ("feed", "is_intact(body)"),
-        ("sealed", "is_intact(body) AND is_intact(summary)"),
-        ("failures", "json_valid(CAST(observation AS TEXT))"),
-    ):
+    for table, condition in _INTACT.items():
         if database.execute(f"DELETE FROM main.{table} WHERE NOT ({condition})").rowcount:  # noqa: S608
             incomplete.add(table)
     for bodies in database.execute("SELECT body, summary FROM main.sealed"):

@@ -23,7 +23,9 @@ from collector.ledger.exclusion import (
     flag_excluded,
     select_in_force,
 )
+from collector.ledger.renamed import under_all_names
 from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.model.renames import Renames
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import Reading
 
@@ -43,10 +45,11 @@ _GAPS = (
 class Sealer:
     """The sealing and exclusion logic of :class:`collector.ledger.ledger.Ledger`. Call its methods in a transaction."""
 
-    def __init__(self, database: sqlite3.Connection, series_registry: SeriesRegistry) -> None:
+    def __init__(self, database: sqlite3.Connection, series_registry: SeriesRegistry, renames: Renames) -> None:
+        self._renames = renames
         self._execute = database.execute
         self._series_registry = series_registry
-        self.exclusions = select_in_force(read_exclusions(database))
+        self.exclusions = under_all_names(select_in_force(read_exclusions(database)), renames)
 
     def find_due(self, latest: float, *, reopened: bool) -> list[tuple[int, int, str]]:
         """Return ``(start, next version, cause)`` of the intervals up to ``latest`` that have something to seal.
@@ -172,9 +175,8 @@ class Sealer:
             (f"{EXCLUSION} {exclusion_id}", statement.first, statement.last),
         )
         before = self.exclusions
-        self.exclusions = select_in_force(
-            _parse_exclusions(self._execute("SELECT * FROM exclusions ORDER BY id").fetchall())
-        )
+        stored = _parse_exclusions(self._execute("SELECT * FROM exclusions ORDER BY id").fetchall())
+        self.exclusions = under_all_names(select_in_force(stored), self._renames)
         changes: list[Reading] = []
         for start in self._find_unsealed_starts(statement.last):
             if start >= statement.first:

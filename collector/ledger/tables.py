@@ -4,15 +4,15 @@ import json
 import math
 import sqlite3
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import replace
 
 from collector.ingest.submission import COLLECTOR, LastPoint
 from collector.ledger import schema
-from collector.ledger.exclusion import select_in_force
+from collector.ledger.exclusion import Exclusion
 from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.intake import Intake
 from collector.ledger.pending import Pending
-from collector.ledger.sealing import read_exclusions
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -29,7 +29,7 @@ _EXTEND_SPAN = (
 )
 
 
-def load_intake(database: sqlite3.Connection) -> Intake:
+def load_intake(database: sqlite3.Connection, exclusions: Sequence[Exclusion]) -> Intake:
     """Return the intake's state as of the last commit."""
     query = database.execute
     newest, at = query("SELECT cursor, received_at FROM feed ORDER BY cursor DESC LIMIT 1").fetchone() or (0, 0.0)
@@ -44,7 +44,7 @@ def load_intake(database: sqlite3.Connection) -> Intake:
             "SELECT host, since, max(until), recused, reasons FROM health_spans GROUP BY host"
         )
     }
-    return Intake(newest, max(newest, issued), at, seen, spans, select_in_force(read_exclusions(database)))
+    return Intake(newest, max(newest, issued), at, seen, spans, exclusions)
 
 
 def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending) -> None:
@@ -60,6 +60,10 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
     database.executemany("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", senders)
     database.executemany(schema.ADD_UNOBSERVED, [(*key, count) for key, count in pending.unobserved.items()])
     database.executemany("INSERT INTO failures VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", pending.failures)
+    database.executemany(
+        "UPDATE failures SET recused = 1 WHERE host = ? AND at >= ? AND at < ?",
+        [(host, cut_off.since, cut_off.until) for cut_off in pending.cut_offs for host in cut_off.hosts],
+    )
     for (host, zone, since, recused, reasons), until in pending.spans.items():
         row = (host, zone, since, until, recused, json.dumps(reasons))
         if not database.execute(_EXTEND_SPAN, row).rowcount:
@@ -88,7 +92,9 @@ def record_lost_time(
     for start, number, _, *vector in database.execute("SELECT * FROM running WHERE start >= ?", (first,)):
         attempts[registry.get(number), start] += sum(vector[: len(OUTCOMES)])
     for series, rows in pending.counts.items():
-        attempts.update({(series, start): sum(row[: len(OUTCOMES)]) for (start, _), row in rows.items() if start >= first})
+        attempts.update(
+            {(series, start): sum(row[: len(OUTCOMES)]) for (start, _), row in rows.items() if start >= first}
+        )
     cells: Counter[tuple[str, str, str, str, str]] = Counter()
     for (series, _), count in attempts.items():
         if series.level is Level.ATTEMPT and series.vantage is Vantage.CANARY:

@@ -78,7 +78,9 @@ class Thinning:
         return self._measured_id is not None or self._size > self._bytes_max
 
     def _delete_repeats(self, database: sqlite3.Connection, after: tuple[float, int]) -> None:
-        query = "SELECT at, id, host, recused, observation FROM failures WHERE (at, id) > (?, ?) ORDER BY at, id LIMIT ?"
+        query = (
+            "SELECT at, id, host, recused, observation FROM failures WHERE (at, id) > (?, ?) ORDER BY at, id LIMIT ?"
+        )
         rows = database.execute(query, (*after, ROWS_PER_STEP)).fetchall()
         self._position = rows[-1][:2] if rows else None
         to_mark: dict[int, bytes] = {}

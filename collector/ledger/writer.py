@@ -13,7 +13,14 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
 from collector.ingest.batch import RejectedError
-from collector.ingest.submission import CustomerSubmission, LedgerInput, ScrapeSubmission, Stored, Submission, WriteResult
+from collector.ingest.submission import (
+    CustomerSubmission,
+    LedgerInput,
+    ScrapeSubmission,
+    Stored,
+    Submission,
+    WriteResult,
+)
 from collector.ledger.file import is_storage_error
 from collector.ledger.ledger import Ledger
 from collector.ledger.pacing import CommitPacer

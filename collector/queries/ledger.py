@@ -29,10 +29,12 @@ from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion, find_excluded_ids, flag_excluded, select_in_force
 from collector.ledger.file import database_path, is_damage, is_disk_failure, read_ledger_name, read_series
 from collector.ledger.pending import FeedTail
+from collector.ledger.renamed import stored_filters, under_all_names, under_current_names
 from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
 from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.renames import NO_RENAMES, Renames
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
 from fivenines_core.wire.counts import counts_of, latency_of
@@ -65,10 +67,16 @@ T = TypeVar("T")
 class LedgerReader:
     """Runs the ledger's queries. The feed has its own thread, so that a long report does not delay the alarm engine."""
 
-    def __init__(self, folder: Path, history: "History | None" = None, feed_tail: Callable[[], FeedTail] | None = None) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        history: "History | None" = None,
+        renames: Renames = NO_RENAMES,
+        feed_tail: Callable[[], FeedTail] | None = None,
+    ) -> None:
         """``feed_tail`` returns the entries that the writer in this process has not committed yet."""
         self._path = database_path(folder)
-        self._feed_tail = feed_tail
+        self._renames, self._feed_tail = renames, feed_tail
         self._history = history
         self._thread_local = threading.local()
         self._connections: list[sqlite3.Connection] = []
@@ -123,7 +131,11 @@ class LedgerReader:
                 with contextlib.closing(sqlite3.connect(uri, uri=True)) as database:
                     return _read_feed(database, after, limit)
         except sqlite3.DatabaseError as error:
-            if tail.rows and tail.rows[-1][1] - tail.rows[0][1] > REPAIR_WAIT_SECONDS and (is_damage(error) or is_disk_failure(error)):
+            if (
+                tail.rows
+                and tail.rows[-1][1] - tail.rows[0][1] > REPAIR_WAIT_SECONDS
+                and (is_damage(error) or is_disk_failure(error))
+            ):
                 return None, []
             raise
 
@@ -172,7 +184,7 @@ class LedgerReader:
                 vantage=Vantage(vantage),
                 received_at=received_at,
                 recused=bool(recused),
-                observation=msgspec.json.decode(body, type=Observation),
+                observation=self._renames.observation(msgspec.json.decode(body, type=Observation)),
                 fate=fate,
                 fate_detail=detail or None,
             )
@@ -221,7 +233,8 @@ class LedgerReader:
         series_lookup: Sequence[Series] | Mapping[int, Series] = self._series
         older = self._read_from_history(database, start, max_version, version)
         if older is not None:
-            version, (series_lookup, table) = older
+            version, (stored, table) = older
+            series_lookup = [self._renames.series(series) for series in stored]
         if by is None:
             rows = columns.table_to_rows(table)
         elif older is not None:
@@ -281,17 +294,10 @@ class LedgerReader:
         if self._history is None:
             return local
         read = partial(
-            self._history.totals,
-            kind,
-            first,
-            end,
-            ledgers=[ledger],
-            version=max_version,
-            where=where,
-            leave=local_starts,
+            self._history.totals, kind, first, end, ledgers=[ledger], version=max_version, leave=local_starts
         )
-        loop = asyncio.get_running_loop()
-        from_history = await loop.run_in_executor(self._history_threads, read)
+        parts = await self._read_under_all_names(read, where)
+        from_history = await asyncio.to_thread(under_current_names, parts, self._renames)
         return await asyncio.to_thread(merge_totals, [local, from_history]) if local.key.size else from_history
 
     async def availability(
@@ -303,11 +309,14 @@ class LedgerReader:
         ledger, local_starts, local = await self._run_in(self._query_thread, work)
         partial_counts = compute_partial_counts(local).get(0, [])
         if self._history is not None:
-            read = partial(
-                self._history.read_partial_counts, ledger, first, end, version=version, where=where, leave=local_starts
-            )
-            partial_counts += await asyncio.get_running_loop().run_in_executor(self._history_threads, read)
+            read = partial(self._history.read_partial_counts, ledger, first, end, version=version, leave=local_starts)
+            partial_counts += [counts for part in await self._read_under_all_names(read, where) for counts in part]
         return combine_partial_counts(partial_counts, start, end)
+
+    async def _read_under_all_names(self, read: Callable[..., T], where: Mapping[str, str]) -> list[T]:
+        """Query the history once for each name under which the table in ``where`` may be stored."""
+        loop, filters = asyncio.get_running_loop(), stored_filters(where, self._renames)
+        return [await loop.run_in_executor(self._history_threads, partial(read, where=stored)) for stored in filters]
 
     async def revisions(self, starts: range) -> dict[int, int | None]:
         """Return a revision number for each time step in ``starts`` that has data, for use in cache invalidation.
@@ -377,7 +386,7 @@ class LedgerReader:
             return Totals.empty(kind)
         grouping, batches, remaining = self._total_groupings[kind], [], set(versions)
         # Every series of these versions is stored by now.
-        self._series.update(read_series(database, after=len(self._series)))
+        self._read_new_series(database)
         grouping.update(self._series)
         for batch in _read_small_summaries(database, kind, versions):
             batches.append(grouping.sum_intervals(batch))
@@ -415,11 +424,17 @@ class LedgerReader:
     ) -> tuple[int, Table]:
         """Return an interval's version and columns, applying exclusions if it is not sealed yet."""
         version, table = _read_columns(database, start, max_version, summary=summary, only=only)
-        self._series.update(read_series(database, after=len(self._series)))
+        self._read_new_series(database)
         if not version:
             names = ((number, self._series[number]) for number in np.unique(table[0]).tolist())
-            table = flag_excluded(table, find_excluded_ids(select_in_force(read_exclusions(database)), start, names))
+            exclusions = under_all_names(select_in_force(read_exclusions(database)), self._renames)
+            table = flag_excluded(table, find_excluded_ids(exclusions, start, names))
         return version, table
+
+    def _read_new_series(self, database: sqlite3.Connection) -> None:
+        """Read the series that were added since the last call, under the current names of their services."""
+        stored = read_series(database, after=len(self._series))
+        self._series.update((number, self._renames.series(series)) for number, series in stored)
 
     def _get_grouping(self, by: tuple[str, ...]) -> SeriesGrouping:
         if by not in self._groupings:

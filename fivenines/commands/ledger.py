@@ -1,6 +1,6 @@
-"""The commands ``fivenines ledger verify|exclude|availability`` (shell).
+"""The commands ``fivenines ledger verify|repair|exclude|availability`` (shell).
 
-The ledger is the collector's database of request counts per five-minute interval. These commands check its integrity,
+The ledger is the collector's database of request counts per five-minute interval. These commands check and repair it,
 exclude time spans from availability, and query the availability of tables.
 
 When an interval's counts change, for example through an exclusion, the ledger adds a new "version" of the interval and
@@ -101,6 +101,35 @@ def verify_(
         typer.echo(f"{'NOT whole' if audit.findings else 'whole'}: {checked}")
     if audit.findings:
         raise typer.Exit(FINDING)
+
+
+@ledger.command("repair")
+def repair(
+    data_dir: Annotated[
+        Path | None, typer.Option("--data-dir", help="The collector's data directory. Default: from the configuration.")
+    ] = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Copy what is readable of a damaged ledger into a new file, and say what was lost.
+
+    The damaged file is kept beside the new one. Stop the collector first; a running one repairs its ledger by itself.
+
+    Example: fivenines ledger repair
+    """
+    from fivenines.commands.ledger_offline import repair_offline  # noqa: PLC0415
+
+    try:
+        with spinner("repairing the ledger"):
+            result = repair_offline(data_dir or load_effective_config(config).collector.data_dir)
+    except OSError as error:
+        fail(f"fivenines ledger repair: {error}")
+    if as_json:
+        kept_as, losses = (str(result.kept_as), result.losses) if result else (None, [])
+        print_json({"repaired": result is not None, "damaged_file": kept_as, "may_be_lost": losses})
+    else:
+        typer.echo(result.describe() if result else "the ledger's file is intact; nothing was changed")
 
 
 @ledger.command("exclude")

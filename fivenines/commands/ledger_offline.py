@@ -6,13 +6,14 @@ stopped. An exclusion is a time span that an operator has taken out of the avail
 
 import sqlite3
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from collector.api.ledger import ExclusionRequest, build_exclusion, serialise_exclusions
+from collector.ledger import rebuild
 from collector.ledger.file import LedgerError, database_path
 from collector.ledger.ledger import Ledger
 from collector.ledger.sealing import read_exclusions
@@ -34,6 +35,18 @@ def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
         return ledger.exclude(build_exclusion(request, existing, at=at))
     finally:
         ledger.close()
+
+
+def repair_offline(folder: Path) -> rebuild.Rebuilt | None:
+    """Repair the ledger of a stopped collector; return None if it is intact. Raises OSError."""
+    try:
+        with closing(Ledger(_require_ledger(folder))) as ledger:  # opening repairs damage that prevents a start
+            if ledger.is_damaged or rebuild.find_damage(ledger.path, thorough=True):
+                ledger.pause()
+                ledger.replace_file(rebuild.write_copy(ledger.path, ledger.name, damaged=True))
+            return ledger.repair
+    except sqlite3.Error as error:
+        raise OSError(f"{database_path(folder)}: {error}; check the disk and its free space") from error
 
 
 def exclusions_offline(folder: Path) -> list[dict[str, Any]]:

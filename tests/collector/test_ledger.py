@@ -1,6 +1,5 @@
 """The ledger on disk: one transaction, versions, retention, and files that are not ours."""
 
-import contextlib
 import sqlite3
 import zlib
 from collections.abc import AsyncIterator
@@ -11,7 +10,7 @@ import pytest
 from collector.config import CollectorConfig
 from collector.ingest.batch import Duplicate
 from collector.ingest.submission import CustomerSubmission, LastPoint, ScrapeSubmission, Stored
-from collector.ledger import journal, columns
+from collector.ledger import columns, journal
 from collector.ledger.file import LedgerError, database_path
 from collector.ledger.housekeeping import delete_expired
 from collector.ledger.ledger import Ledger

@@ -11,7 +11,7 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
-from collector.ledger import housekeeping, schema
+from collector.ledger import housekeeping
 from collector.ledger.file import LedgerError
 from fivenines_core.wire import codec
 from fivenines_core.wire.observation import Outcome
