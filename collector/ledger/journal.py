@@ -105,8 +105,9 @@ class Journal:
                 self._marker.unlink()
                 self._marker = None
 
-    def reset(self) -> None:
-        """Start again, because the ledger's file now has everything."""
+    def reset(self, name: str) -> None:
+        """Start again, because the file of the ledger ``name`` now has everything."""
+        self._header = name.encode().ljust(_NAME_BYTES, b"\0")
         with contextlib.suppress(OSError):
             if self._size > RESERVED_BYTES:
                 os.ftruncate(self._descriptor, RESERVED_BYTES)

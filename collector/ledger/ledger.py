@@ -271,7 +271,7 @@ class Ledger:
             if self.issued > self.newest or not (admitted or self._pending.feed.rows):
                 tables.store_issued_cursor(database, self.issued)
         self._pending = Pending(self.newest)
-        self._journal.reset()
+        self._journal.reset(self.name)
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
