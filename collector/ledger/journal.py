@@ -66,6 +66,8 @@ class Journal:
         """Yield the records of the ledger ``name`` that follow the cursor ``after``. Call it once, before appending."""
         self._header = name.encode().ljust(_NAME_BYTES, b"\0")
         if self.read_name() != name:
+            with contextlib.suppress(OSError):  # a repair finds the name here if the ledger has lost it
+                os.pwrite(self._descriptor, self._header + _END, 0)
             return
         offset = _NAME_BYTES
         while (payload := self._read_frame(offset)) is not None:

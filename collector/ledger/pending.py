@@ -163,7 +163,7 @@ class Pending:
 
     def _drop_older_counts(self) -> None:
         """Replace the rows of the older half of the intervals by one count of unobserved probes for each host."""
-        starts = sorted({key[0] for rows in (*self.counts.values(), self.unobserved) for key in rows})
+        starts = sorted({key[0] for rows in self.counts.values() for key in rows} | {key[0] for key in self.unobserved})
         last = starts[len(starts) // 2]
         dropped: Counter[tuple[str, str]] = Counter()
         for key in [key for key in self.unobserved if key[0] <= last]:
