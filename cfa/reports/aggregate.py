@@ -51,7 +51,7 @@ class IntervalAggregator:
     def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
         self.starts = starts
         self.excluded: Mask = np.isin(starts, list(excluded))
-        no_intervals = partial(np.zeros, len(starts), np.bool_)
+        no_intervals = partial(self.any_of, ())
         self.scopes: dict[ScopeKey, ScopeCounts] = defaultdict(partial(ScopeCounts, len(starts)))
         self.cells: dict[tuple[str, str], dict[str, Mask]] = defaultdict(partial(defaultdict, no_intervals))
         self.operations: dict[str, set[str]] = defaultdict(set)
@@ -68,7 +68,7 @@ class IntervalAggregator:
         """Good responses by latency bucket, where latency was measured."""
         self._sums: dict[str, NamedSums] = defaultdict(NamedSums)
         self._excluded_sums: dict[str, NamedSums] = defaultdict(partial(NamedSums, excluded=True))
-        self._newest_versions: dict[str, Ints] = defaultdict(partial(np.zeros, len(starts), np.int64))
+        self._newest_versions: dict[str, Ints] = defaultdict(lambda: np.zeros(len(starts), np.int64))
         self._unsealed: dict[str, Mask] = defaultdict(no_intervals)
         self._digest = 0
 

@@ -130,3 +130,15 @@ async def test_times_are_readable_beside_their_seconds(world: World, tmp_path: P
     with (tmp_path / "fivenines-2025-W48-intervals.csv").open(encoding="utf-8-sig") as file:
         (line,) = csv.DictReader(file)
     assert (line["start"], line["start_utc"]) == (str(WEEK.start), "2025-11-24T00:00:00Z")
+
+
+@pytest.mark.slow
+async def test_reading_an_hour_at_a_time_gives_the_same_report(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With many checks and locations, a day does not fit in memory. The region's budget includes the day before."""
+    await world.hear(check("shop", 1, DOWN, 6) + check("shop", 2, UP) + check("mail", 2, DOWN, 30))
+    day = Period.parse("2025-11-26")
+    by_day = await report_of(world, day)
+    monkeypatch.setattr("cfa.reports.compute.CHUNK_BYTES", -1)
+    assert await report_of(world, day) == by_day
+    region = next(summary for summary in by_day.summaries if summary.scope_kind == "region")
+    assert region.weeks[WEEK.name] == 288 / (288 + 6 + 30)
