@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field
+from pydantic.json_schema import SkipJsonSchema
 
 
 class Frozen(BaseModel):
@@ -34,6 +35,8 @@ class ConsoleConfig(Frozen):
         False, description="Whether the home page says how to start a drill. It is turned on with the bundled store."
     )
     status_title: str = Field("Service status", description="The heading of the /status page.")
+    renamed: SkipJsonSchema[dict[str, str]] = {}
+    """Maps each former name of a service to its current name. It is derived from ``was``."""
     public_services: tuple[str, ...] = Field(
         (),
         max_length=100,

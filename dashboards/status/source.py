@@ -52,6 +52,7 @@ class SummarySource:
 
     def __init__(self, config: ConsoleConfig, fetch: Fetch) -> None:
         self._config, self._fetch = config, fetch
+        self._public = tuple(dict.fromkeys(config.renamed.get(name, name) for name in config.public_services))
         self._last: Summary | None = None
         self._refresh: asyncio.Task[Snapshot] | None = None
         self._refreshed_at = 0.0
@@ -63,8 +64,12 @@ class SummarySource:
         return await asyncio.shield(self._refresh)
 
     async def service(self, name: str) -> Service | None:
-        """Return one service, even if it is beyond the page's limit; None if it is not published."""
-        if self._config.public_services and name not in self._config.public_services:
+        """Return one service, even if it is beyond the page's limit; None if it is not published.
+
+        A former name finds it too, because badges are embedded in other people's pages.
+        """
+        name = self._config.renamed.get(name, name)
+        if self._public and name not in self._public:
             return None
         summary = (await self.snapshot()).summary
         listed = next((service for service in summary.services if service.name == name), None)
@@ -73,7 +78,7 @@ class SummarySource:
         return listed or Service(name=name, title=name)
 
     async def _load(self) -> Snapshot:
-        summary = await self._read(self._config.public_services)
+        summary = await self._read(self._public)
         self._refreshed_at = time.monotonic()
         if summary is not None:
             self._last = replace(summary, title=self._config.status_title)
@@ -81,7 +86,7 @@ class SummarySource:
         if self._last is not None:
             services = tuple(replace(service, state="no_data") for service in self._last.services)
             return Snapshot(replace(self._last, state="no_data", services=services), is_current=False)
-        services = tuple(Service(name=name, title=name) for name in self._config.public_services)
+        services = tuple(Service(name=name, title=name) for name in self._public)
         now = datetime.now(UTC).replace(microsecond=0)
         empty = Summary(title=self._config.status_title, at=now, services=services, services_total=len(services))
         return Snapshot(empty, is_current=False, has_history=False)

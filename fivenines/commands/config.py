@@ -15,7 +15,9 @@ from fivenines.commands.progress import spinner
 from fivenines.config import Config, ConfigError, default_file, json_schema, load
 from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.default_paths import DEFAULT_FILES
+from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
+from fivenines.embedded.used_folder import demo_problem, reused_name_problems
 from fivenines_core.io.validation_errors import format_error_list
 
 app = typer.Typer(
@@ -49,6 +51,7 @@ def check(
     """Validate the configuration file, and the secrets and certificates it names.
 
     Each problem is printed on one line, with file, line, key and valid values. Exit status 2 if there is a problem.
+    Settings, silences and maintenance windows that fit no service are warnings.
 
     With --ask, exit status 1 if a check, endpoint or counter fails, or a destination does not accept the test page.
 
@@ -60,9 +63,9 @@ def check(
     path = config or default_file()
     if not config and all(candidate.exists() for candidate in DEFAULT_FILES):
         typer.echo(f"{DEFAULT_FILES[1]} is not read, because {DEFAULT_FILES[0]} is there too.", err=True)
-    loaded, problems = _validate(path, sections, asks=asks) if path else (Config(), "")
+    loaded, problems = _validate(path, sections, asks=asks) if path else (Config(), demo_problem(Config()) or "")
     origin = (loaded or Config()).origin
-    print_warnings(warnings := [*origin.warnings, *origin.unset])
+    print_warnings(warnings := [*origin.warnings, *origin.unset, *(change_warnings(loaded) if loaded else ())])
     if problems:
         may_be_elsewhere = "cannot be read" in problems if loaded else " is not set; " in problems and not asks
         typer.echo(problems + (REMOTE_FILES_HINT if may_be_elsewhere else ""), err=True)
@@ -93,7 +96,10 @@ def _validate(path: Path, files_of: list[str], *, asks: bool) -> tuple[Config | 
         config = load(path, EVERYTHING if asks else Purpose(needs=files_of))
     except ConfigError as error:
         return None, str(error)
-    return config, format_error_list(find_problems(config, files_of))
+    problems = [*find_problems(config, files_of), *reused_name_problems(config)]
+    if problem := demo_problem(config):
+        problems.append(f"{path}: {problem}")
+    return config, format_error_list(problems)
 
 
 async def _run_preflight(config: Config) -> PreflightResults:

@@ -6,7 +6,7 @@ import typer
 
 from fivenines.commands.foreground import make_reloader, print_progress, run_in_foreground
 from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
-from fivenines.embedded.preflight import StartupConflict
+from fivenines.embedded.preflight import StartupConflict, check_demo_folder
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.stack import Stack, StackFailed
 from fivenines.embedded.stack_reload import reloadable_stack
@@ -29,19 +29,20 @@ def demo(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Q
     loaded = reloader.config
     if loaded.services:
         fail(f"fivenines demo: {SERVICES_CONFIGURED_MESSAGE}")
-    run_demo(reloader, quiet=quiet)
+    run_demo(reloader, "demo", quiet=quiet)
 
 
-def run_demo(reloader: Reloader, *, quiet: bool) -> None:
-    """Run the bundled store and its monitoring until Ctrl-C."""
+def run_demo(reloader: Reloader, command: str, *, quiet: bool) -> None:
+    """Run the bundled store and its monitoring until Ctrl-C. Errors name the ``command`` that was typed."""
     try:
+        check_demo_folder(reloader.config)  # before anything is written, also for several regions
         asyncio.run(
             run_in_foreground(reloadable_stack(reloader, print_progress), _print_welcome, reloader, quiet=quiet)
         )
     except (StartupConflict, StackFailed) as error:
-        fail(f"fivenines up: {error}")
+        fail(f"fivenines {command}: {error}")
     except ExceptionGroup as group:
-        fail(f"fivenines up: {first_cause(group)}")
+        fail(f"fivenines {command}: {first_cause(group)}")
     except KeyboardInterrupt:
         raise typer.Exit from None
 

@@ -34,7 +34,8 @@ def up(
 ) -> None:
     """Start monitoring the services in fivenines.yaml.
 
-    If no services are configured, start the bundled demo store and monitor that. Ctrl-C stops everything.
+    If no services are configured, start the bundled demo store and monitor that, unless this folder has monitored
+    services before. Ctrl-C stops everything.
 
     With --listen, canaries in other locations can join: see fivenines locations.
 
@@ -50,7 +51,7 @@ def up(
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
         from fivenines.commands.demo import run_demo  # noqa: PLC0415 - 9 MB that only the demo needs
 
-        return run_demo(reloader, quiet=quiet)
+        return run_demo(reloader, "up", quiet=quiet)
     try:
         run(
             run_in_foreground(

@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Self
 
+import msgspec
 from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
 from pydantic.json_schema import SkipJsonSchema
 
@@ -23,13 +24,16 @@ from collector.config.gateway import GatewayConfig
 from collector.gateway.folder import GatewayFolder
 from dashboards.config import ConsoleConfig, GrafanaConfig
 from fivenines.config.backup import Backup
+from fivenines.config.capacity import capacity_problem
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
+from fivenines.config.misfits import misfit_settings
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
+from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines.config.source import Source
@@ -141,12 +145,13 @@ class Config(Watched):
         return GatewayFolder(self.gateway.folder(self.state_dir))
 
     def with_state_dir(self, state_dir: Path | None) -> Self:
-        """Return a copy for the option ``--state-dir``, with the locations that are registered there."""
+        """Return a copy for the option ``--state-dir``, with the locations and renames that are recorded there."""
         if state_dir is None:
             return self
         config = self.model_copy(update={"state_dir": state_dir})
-        names = _registered_locations(config) or ()
-        return config if names == config.joined_locations else config.with_joined_locations(names)
+        config, names = with_renames(config), _registered_locations(config) or ()
+        is_same = names == self.joined_locations and config.collector.renamed == self.collector.renamed
+        return config if is_same else config.with_joined_locations(names)
 
     @property
     def own_zones(self) -> tuple[str, ...]:
@@ -190,12 +195,31 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
         config = config.model_copy(update={"unfilled": find_unfilled(source.written, config.canary)})
     if (names := _registered_locations(config)) is not None:
         config = config.model_copy(update={"joined_locations": names})
-    config = config.with_inventory()
-    if errors := [*_alert_errors(config), *_latency_errors(config)]:
+    config = with_renames(config).with_inventory()
+    if errors := [*_service_errors(config), *_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
-    config._origin = source.origin(doubts(source.tree, config.cfa))
+    misfits = misfit_settings(source.tree, config.cfa, config.console.public_services)
+    config._origin = source.origin([*doubts(source.tree, config.cfa), *misfits])
     config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
+
+
+def remembered_renames(state_dir: Path) -> dict[str, str]:
+    """Return the former names that ``up`` has recorded, each with the current one; none if they cannot be read."""
+    try:
+        return msgspec.json.decode((state_dir / RENAMES_FILE).read_bytes(), type=dict[str, str])
+    except (OSError, msgspec.DecodeError):
+        return {}
+
+
+def with_renames(config: Config) -> Config:
+    """Fill in the former names of services. A saved configuration has no ``services``, and has them already."""
+    renamed = current_names(remembered_renames(config.state_dir), config.services) if config.services else None
+    if renamed is None or renamed == config.collector.renamed:
+        return config
+    update = {"renamed": renamed}
+    sections = {"collector": config.collector.model_copy(update=update), "console": config.console.model_copy(update=update)}
+    return config.model_copy(update=sections)
 
 
 def _registered_locations(config: Config) -> tuple[str, ...] | None:
@@ -240,6 +264,14 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
         case ("canary", "checks", int(index), *keys) if index < len(checks):
             return (*checks[index], *keys)
     return location
+
+
+def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
+    """Yield the problems that concern several services: contradictory renames, and too many of them."""
+    for service, message in was_problems(config.services):
+        yield _error(("services", service, "was"), message)
+    if problem := capacity_problem(config.canary, config.cfa.inventory):
+        yield _error(("services",) if config.services else ("canary", "checks"), problem)
 
 
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:

@@ -2,7 +2,7 @@
 
 A check's name is its id: it names stored series and open incidents. Checks that derive the same name are numbered by
 position (``shop``, ``shop-2``), so removing the first would give its name and history to the second. This module
-matches the checks to those of the previous configuration instead.
+matches the checks to those of the previous configuration instead. The checks of a renamed service keep their names too.
 """
 
 import re
@@ -13,16 +13,18 @@ from typing import Any
 import msgspec
 
 from fivenines.config import Config
+from fivenines.config.check_locations import check_locations
 from fivenines.config.services import check_name, unique_name
+from fivenines_core.io.validation_errors import locate
 
 Settings = Mapping[str, Any]
 """An entry of ``canary.checks`` as JSON values."""
 
 _NUMBER = re.compile(r"-\d+$")
-_REQUEST_KEYS = ("kind", "method", "url", "body", "host", "port", "send", "query", "type", "probe")
+REQUEST_KEYS = ("kind", "method", "url", "body", "host", "port", "send", "query", "type", "probe")
 _MATCH_KEYS: tuple[Callable[[Settings], Hashable], ...] = (
     lambda check: msgspec.json.encode({"from": None, **check, "name": None}, order="sorted"),
-    lambda check: tuple(check.get(key) for key in _REQUEST_KEYS),
+    lambda check: tuple(check.get(key) for key in REQUEST_KEYS),
     lambda _: None,
 )
 """Ways to recognize a check, best first: it is unchanged, it sends the same request, or it is left over (edited)."""
@@ -57,9 +59,13 @@ def renamed_check_problems(old: Config, new: Config) -> list[str]:
 
 def _changed_names(config: Config, previous: Sequence[Settings]) -> dict[str, str]:
     """Map the present name of each check that needs another one to that name."""
-    stems = _stems_of_generated_names(config)
+    renames = config.cfa.inventory.renames
+    stems, renamed = _stems_of_generated_names(config), set(renames.current.values())
+    previous = [{**check, "service": renames.name(check.get("service") or "") or None} for check in previous]
     numbered = {name for name in (*stems, *(check["name"] for check in previous)) if _NUMBER.search(name)}
     contested = numbered | {_NUMBER.sub("", name) for name in numbered}
+    contested |= {check["name"] for check in previous if check["service"] in renamed}
+    contested |= {check.name for check in config.canary.checks if check.service in renamed}
     stems = {name: stem for name, stem in stems.items() if name in contested}  # no other name can change
     reserved = {target.name for target in config.canary.checks} | {target.name for target in config.canary.endpoints}
     reserved -= stems.keys()
@@ -68,22 +74,31 @@ def _changed_names(config: Config, previous: Sequence[Settings]) -> dict[str, st
     used = dict.fromkeys((*reserved, *names.values()), 1)
     displaced = [name for name in stems if name not in names and name in used]
     used |= dict.fromkeys((name for name in stems if name not in names), 1)
-    names |= {name: unique_name(stems[name], used) for name in displaced}
+    names |= {name: unique_name(stems[name][0], used) for name in displaced}
     return {name: kept for name, kept in names.items() if name != kept}
 
 
-def _stems_of_generated_names(config: Config) -> dict[str, str]:
-    """Map each name that the user did not choose to its stem, such as ``shop-2`` to ``shop``."""
+def name_under(name: str, service: str, former: str) -> str:
+    """Return the form that a name derived from ``service`` had under the service's ``former`` name."""
+    return former + name.removeprefix(service) if f"{name}-".startswith(f"{service}-") else name
+
+
+def _stems_of_generated_names(config: Config) -> dict[str, list[str]]:
+    """Map each name that the user did not choose to its stem under each name of its service: ``shop-2`` to ``shop``."""
     written = [(service, check) for service, definition in config.services.items() for check in definition.all_checks]
-    expanded = config.canary.checks[len(config.canary.checks) - len(written) :]  # they follow the explicit entries
-    return {
-        check.name: check_name(service, shorthand)
-        for (service, shorthand), check in zip(written, expanded, strict=True)
-        if check.name != shorthand.name
-    }
+    first = len(config.canary.checks) - len(written)  # they follow the explicit entries
+    renames, tree = config.cfa.inventory.renames, config.origin.tree
+    locations, stems = check_locations(tree) if renames else [], {}
+    for index, (service, shorthand) in enumerate(written, first):
+        name, names = config.canary.checks[index].name, renames.all_names(service)
+        if name != shorthand.name:
+            stems[name] = [check_name(known, shorthand) for known in names]
+        elif names[1:] and locate((*locations[index], "name"), tree)[0][-1] != "name":  # named after a variable
+            stems[name] = [name_under(name, service, known) for known in names]
+    return stems
 
 
-def _match(checks: Sequence[Settings], stems: Mapping[str, str], previous: Sequence[Settings]) -> dict[str, str]:
+def _match(checks: Sequence[Settings], stems: Mapping[str, list[str]], previous: Sequence[Settings]) -> dict[str, str]:
     """Map the names of ``checks`` to those of their predecessors, which have the same service and stem."""
     names: dict[str, str] = {}
     for match_key in _MATCH_KEYS:
@@ -95,10 +110,12 @@ def _match(checks: Sequence[Settings], stems: Mapping[str, str], previous: Seque
             for stem in {old["name"], _NUMBER.sub("", old["name"])}:  # the number may be part of the path
                 candidates[old.get("service"), stem, match_key(old)].append(old["name"])
         for check in (check for check in checks if check["name"] not in names):
-            queue = candidates[check["service"], stems[check["name"]], match_key(check)]
-            while queue and queue[0] in taken:
-                queue.popleft()
-            if queue:
-                names[check["name"]] = queue[0]
-                taken.add(queue[0])
+            for stem in stems[check["name"]]:
+                queue = candidates[check["service"], stem, match_key(check)]
+                while queue and queue[0] in taken:
+                    queue.popleft()
+                if queue:
+                    names[check["name"]] = queue[0]
+                    taken.add(queue[0])
+                    break
     return names

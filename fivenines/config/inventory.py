@@ -15,6 +15,7 @@ from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts, ServiceAlertSettings
 from collector.config import CollectorConfig
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.model.renames import Renames
 
 _UNSET = ServiceAlertSettings()
 
@@ -61,6 +62,7 @@ def build_inventory(
         expects_results,
         joined=joined,
         endpoints={endpoint.name: endpoint.locations or () for endpoint in canary.endpoints},
+        renames=Renames(collector.renamed),
     )
 
 

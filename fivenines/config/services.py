@@ -109,6 +109,14 @@ class Service(Defaults):
         description="The name that people read in pages, the console, the status page and reports, in any "
         "language. Defaults to the service's name.",
     )
+    was: Annotated[
+        tuple[Annotated[str, AfterValidator(_validate_service_name)], ...],
+        BeforeValidator(_as_list, json_schema_input_type=str | list[str]),
+    ] = Field(
+        (),
+        description="The service's former name, or a list of them. The service keeps their history, open incidents, "
+        "silences and maintenance windows.",
+    )
     objective: Objective | None = Field(
         None,
         description="The availability target, such as 99.9 % or 0.999. Defaults to defaults.objective, or else to "

@@ -13,9 +13,10 @@ from prometheus_client import disable_created_metrics
 
 from collector.config.gateway import ListenAddress
 from fivenines.backup.schedule import BackupSchedule
-from fivenines.config import Config
-from fivenines.config.check_names import check_settings, keep_check_names
-from fivenines.embedded import preflight, secrets
+from fivenines.config import Config, with_renames
+from fivenines.config.successors import as_saved, keep_names, rename_hints
+from fivenines.embedded import preflight, secrets, used_folder
+from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.gateway import EmbeddedGateway
@@ -23,10 +24,12 @@ from fivenines.embedded.logs import LogFile
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader, ReloadRejected
-from fivenines.embedded.resolved import save, saved_checks
+from fivenines.embedded.resolved import save, saved_settings
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.troubles import TroubleKind
 
 PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
 
@@ -48,19 +51,36 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
     state_dir = config.state_dir.resolve()
     with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
         preflight.check_ports(_with_gateway(config, EmbeddedGateway(listen)))
-        secrets.ensure(state_dir)
-        resolved = resolve_monitoring(keep_check_names(config, saved_checks(state_dir)), state_dir)
-        configure_logging(LogFile(log_file(state_dir)))
-        with unless_disk_full("the settings for other commands"):
-            save(state_dir, config, resolved)
+        resolved = _prepare_folder(reloader, state_dir)
         for program in PROGRAMS:  # imported late, because most commands need none of them
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
         backups = BackupSchedule(lambda: reloader.config)
         async with _MonitoringComponents(config, resolved, listen).running(reloader), backups.running():
+            used_folder.remember_files(resolved)
             release_free_memory()
             yield resolved
+
+
+def _prepare_folder(reloader: Reloader, state_dir: Path) -> Config:
+    """Resolve the configuration against what the folder remembers, save it, and report what the folder has lost."""
+    config, previous = reloader.config, saved_settings(state_dir)
+    if problems := list(used_folder.reused_name_problems(config)):
+        raise preflight.StartupConflict("\n".join(problems))
+    secrets.ensure(state_dir)
+    resolved = resolve_monitoring(keep_names(config, previous), state_dir)
+    configure_logging(LogFile(log_file(state_dir)))
+    lost = list(used_folder.lost_files(resolved))
+    for warning in (*rename_hints(config, previous), *lost):
+        reloader.announce(f"warning: {warning}", failed=False)
+    if lost:
+        TROUBLES.report(TroubleKind.STATE_LOST, "up", ". ".join(lost))
+    used_folder.make_private(resolved)
+    with unless_disk_full("the settings for other commands"):
+        used_folder.remember_renames(resolved)
+        save(state_dir, config, resolved)
+    return resolved
 
 
 def _with_gateway(config: Config, gateway: EmbeddedGateway) -> tuple[ComponentSpec, ...]:
@@ -87,9 +107,10 @@ class _MonitoringComponents(ComponentTasks):
         if not config.services:
             raise ReloadRejected("services is empty; to watch nothing, stop fivenines")
         for given, resolved in (self._current, self._previous, self._candidate):
-            if config is given:
-                return resolved
-        named = keep_check_names(config, check_settings(self._current[1]))
+            if config is given:  # a rollback must also undo a rename
+                renamed = with_renames(resolved)
+                return resolved if renamed is resolved else renamed.with_inventory()
+        named = keep_names(config, as_saved(self._current[1]))
         self._candidate = (config, resolve_monitoring(named, config.state_dir.resolve()))
         return self._candidate[1]
 
@@ -97,6 +118,12 @@ class _MonitoringComponents(ComponentTasks):
         super().report(successful=successful)
         self._previous = self._candidate = self._current  # the reload is over, and each copy takes 10 kB a check
         release_free_memory()
+
+    def problems(self, old: Config, new: Config) -> list[str]:  # noqa: ARG002
+        return list(used_folder.reused_name_problems(new))
+
+    def warnings(self, config: Config) -> list[str]:
+        return change_warnings(config)
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         probes = (
@@ -109,6 +136,7 @@ class _MonitoringComponents(ComponentTasks):
     def save(self, given: Config, resolved: Config) -> None:
         if given is not self._current[0]:
             self._previous, self._current = self._current, (given, resolved)
+        used_folder.remember_renames(resolved)
         save(resolved.state_dir, given, resolved)
 
     async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:

@@ -14,7 +14,9 @@ from pathlib import Path
 
 from cluster.config.topology import Address
 from cluster.storage.format import OtherFormat, check
+from fivenines.config import Config
 from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.embedded.used_folder import demo_problem
 from fivenines_core.io.full_disk import unless_disk_full
 
 
@@ -49,6 +51,12 @@ def _already_running_message(state_dir: Path, lock: str) -> str:
         f"fivenines is already up here: process {holder['pid']}, console {holder['console']}, data in {state_dir}.\n"
         "Look at it with 'fivenines status'. If fivenines.yaml has changed, apply it with 'fivenines config reload'."
     )
+
+
+def check_demo_folder(config: Config) -> None:
+    """Raise :class:`StartupConflict` if the state folder belongs to services of the user's own."""
+    if problem := demo_problem(config):
+        raise StartupConflict(problem)
 
 
 def check_state(data_dir: Path) -> None:

@@ -85,6 +85,10 @@ class ComponentRunner(ABC):
         """Return this runner's own reasons to reject the change from ``old`` to ``new``."""
         return []
 
+    def warnings(self, config: Config) -> list[str]:  # noqa: ARG002 -- for subclasses
+        """Return this runner's own warnings about a configuration that is about to be applied. It may block."""
+        return []
+
     def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single component saves nothing
         """Save the user's and the resolved configuration for other processes to read."""
 
@@ -160,7 +164,7 @@ class Reloader:
         if request.apply or outcome.problems:
             with contextlib.suppress(OSError):  # a full disk must not end the monitoring
                 runner.report(successful=not outcome.problems)
-            self._announce(str(outcome), failed=bool(outcome.problems))
+            self.announce(str(outcome), failed=bool(outcome.problems))
         return outcome
 
     async def _follow_registry(self, runner: ComponentRunner) -> None:
@@ -172,12 +176,13 @@ class Reloader:
             if registry.problem is None and names != self.config.joined_locations:
                 outcome = await self._try_reload(runner, partial(self._with_locations, names), apply=True)
                 if outcome.problems:
-                    self._announce(f"cannot apply the changed locations; trying again. {outcome}", failed=True)
+                    self.announce(f"cannot apply the changed locations; trying again. {outcome}", failed=True)
                     await asyncio.sleep(REGISTRY_RETRY_SECONDS)
                 else:
-                    self._announce(f"{runner.name}: joined locations: {', '.join(names) or 'none'}", failed=False)
+                    self.announce(f"{runner.name}: joined locations: {', '.join(names) or 'none'}", failed=False)
 
-    def _announce(self, message: str, *, failed: bool) -> None:
+    def announce(self, message: str, *, failed: bool) -> None:
+        """Log a message and print it."""
         logger.log(logging.ERROR if failed else logging.INFO, "%s", message)
         if self._print_progress is not None:
             with contextlib.suppress(OSError):  # a closed terminal must not end the monitoring
@@ -207,13 +212,14 @@ class Reloader:
             raise ReloadRejected(_error_message(error)) from error
         if not apply:
             return ReloadOutcome(runner.name, os.getpid(), keys)
+        warnings = [*new_config.origin.warnings, *await asyncio.to_thread(runner.warnings, new_config)]
         try:
             restarted = await _restart_sections(runner, self.config, new_config, sections)
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config = new_config
-            return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=list(new_config.origin.warnings))
+            return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings)
         gc.collect()  # closes the files and locks of a partly constructed component
         await _restart_sections(runner, new_config, self.config, sections, rollback=True)
         raise ReloadRejected(reason)

@@ -7,12 +7,12 @@ import json
 import os
 import tempfile
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
 from fivenines.clients.running import RUNNING, Running
 from fivenines.config import Config, load
-from fivenines.config.check_names import Settings
 from fivenines.config.origin import Purpose
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import COMMANDS
@@ -84,13 +84,13 @@ FOR_COMMANDS = Purpose((COMMANDS,), saved_variables)
 """For ``status`` and the other commands that only talk to running components or read their data."""
 
 
-def saved_checks(state_dir: Path) -> list[Settings]:
-    """Return the checks that last ran with this state directory, in any version; none if they cannot be read."""
+def saved_settings(state_dir: Path) -> dict[str, Any]:
+    """Return the settings that last ran with this state directory, in any version; none if they cannot be read."""
     try:
-        checks = json.loads((state_dir / RESOLVED).read_bytes())["canary"]["checks"]
-        return [check for check in checks if isinstance(check["name"], str)]
+        saved: dict[str, Any] = json.loads((state_dir / RESOLVED).read_bytes())
+        return saved if all(isinstance(check["name"], str) for check in saved["canary"]["checks"]) else {}
     except (OSError, ValueError, KeyError, TypeError):
-        return []
+        return {}
 
 
 def _serialize(config: Config) -> str:

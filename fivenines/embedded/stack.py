@@ -151,6 +151,7 @@ async def running_stack(config: Config, progress: Progress) -> AsyncIterator[Sta
     """
     console = f"http://{config.console.host}:{config.console.port}"
     with preflight.lock_state_dir(config.state_dir.resolve(), console):
+        preflight.check_demo_folder(config)
         resolved, topology = prepare(config)
         components = stack_components(resolved, topology)
         preflight.check_ports(components)

@@ -6,7 +6,7 @@ import pytest
 
 from fivenines.config import Config, parse
 from fivenines.config.check_names import check_settings, keep_check_names, renamed_check_problems
-from fivenines.embedded.resolved import RESOLVED, save, saved_checks
+from fivenines.embedded.resolved import RESOLVED, save, saved_settings
 
 A, B, C = (f"'http://{host}.example/'" for host in "abc")
 
@@ -40,11 +40,11 @@ def test_names_after_a_series_of_edits(versions: list[tuple[str, ...]], names: l
 
 
 def test_names_are_remembered_in_the_state_folder(tmp_path: Path) -> None:
-    assert saved_checks(tmp_path) == []
+    assert saved_settings(tmp_path) == {}
     save(tmp_path, shop(A, B), shop(A, B))
-    assert keep_check_names(shop(B), saved_checks(tmp_path)).canary.checks[0].name == "shop-2"
+    assert keep_check_names(shop(B), saved_settings(tmp_path)["canary"]["checks"]).canary.checks[0].name == "shop-2"
     (tmp_path / RESOLVED).write_text('{"canary": {"checks": [1]}}')
-    assert saved_checks(tmp_path) == []
+    assert saved_settings(tmp_path) == {}
 
 
 def test_a_renaming_is_reported_with_a_remedy_that_works() -> None:

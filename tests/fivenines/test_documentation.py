@@ -88,7 +88,7 @@ def test_the_annotated_configuration_names_every_setting() -> None:
         return here + [one for key in known if key in said for one in missing(said[key], known[key], f"{where}{key}.")]
 
     said = yaml.safe_load((ROOT / "fivenines.yaml").read_text(encoding="utf-8"))
-    derived = {"joined_locations", "unfilled"}
+    derived = {"joined_locations": True, "unfilled": True, "collector": {"renamed"}, "console": {"renamed"}}
     assert missing(said, Config().model_dump(mode="json", exclude=derived), "") == []
 
 

@@ -1,0 +1,70 @@
+"""Find settings, silences and maintenance windows that name a service which does not exist (pure).
+
+These are warnings, not errors: a service can also be known only from the counters that its customers send.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from difflib import get_close_matches
+from fnmatch import fnmatchcase
+from typing import Any
+
+from cfa.config import CfaConfig
+from fivenines_core.io.validation_errors import locate
+from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import owner_of
+
+
+def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) -> Iterator[str]:
+    """Yield ``file:line: key: text`` for each setting that fits no service. ``cfa`` has the inventory."""
+    inventory = cfa.inventory
+    if not inventory.services:
+        return
+    has_tables = bool(inventory.endpoints or cfa.counters_feed)  # then a table need not be a service
+    public = ((("console", "public_services", index), name) for index, name in enumerate(public_services))
+    for location, name in (*public, *_service_references(cfa), *(() if has_tables else _table_references(cfa))):
+        if owner_of(name) in inventory.services or name == "*" or (has_tables and name == "store"):
+            continue
+        path, node, line = locate(location, tree)
+        yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {unknown_service(owner_of(name), inventory)}"
+
+
+def _service_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+    for number, route in enumerate(cfa.routes):
+        for index, name in enumerate(route.scope.get("service", ())):
+            yield ("cfa", "routes", number, "scope", "service", index), name
+    for index, name in enumerate(cfa.report.services if cfa.report else ()):
+        yield ("cfa", "report", "services", index), name
+
+
+def _table_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+    for number, route in enumerate(cfa.routes):
+        for keys, names in ((("tables",), route.tables), (("scope", "table"), route.scope.get("table", ()))):
+            yield from ((("cfa", "routes", number, *keys, index), name) for index, name in enumerate(names))
+    for key, objectives in (("tables", cfa.objectives.tables), ("slow", cfa.objectives.slow)):
+        yield from ((("cfa", "objectives", key, name), name) for name in objectives)
+
+
+def misfit_mutes(mutes: Iterable[Mapping[str, Any]], inventory: Inventory) -> Iterator[str]:
+    """Yield a line for each silence or window, as the API lists them, whose ``service`` matches no service."""
+    for mute in mutes:
+        pattern = inventory.renames.name(mute["scope"].get("service", "*"))
+        if inventory.services and not any(fnmatchcase(name, pattern) for name in inventory.services):
+            kind = "silence" if mute["kind"] == "silence" else "maintenance window"
+            yield f"the {kind} {mute['id']} has no effect: {unknown_service(pattern, inventory)}"
+
+
+def unknown_service(name: str, inventory: Inventory) -> str:
+    """Say that there is no such service, and which one may be meant."""
+    if name in inventory.renames.current and inventory.renames.name(name) in inventory.services:
+        return f"the service '{name}' is now called '{inventory.renames.name(name)}'; write that"
+    return f"there is no service '{name}'{nearest_name(name, inventory.services)}"
+
+
+def nearest_name(name: str, names: Collection[str]) -> str:
+    """Return the end of a sentence that suggests the most similar of ``names``."""
+    by_lowercase = {known.casefold(): known for known in names}
+    for cutoff, wording in ((0.6, "; did you mean '{}'?"), (0.0, "; the nearest name is '{}'")):
+        for match in get_close_matches(name.casefold(), by_lowercase, n=1, cutoff=cutoff):
+            return wording.format(by_lowercase[match])
+    return ""

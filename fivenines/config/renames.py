@@ -1,0 +1,56 @@
+"""Work out which names belong to one service, from ``was`` and from the renames that a state folder remembers (pure).
+
+Names that ``was`` has once connected stay connected, because counts are stored under each of them. The one that is in
+``services`` is the current name, so going back to an earlier file renames the service back.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+
+from fivenines.config.services import Service
+
+RENAMES_FILE = "renames.json"
+"""The file in the state folder that maps each former name to the current one."""
+
+
+def current_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> dict[str, str]:
+    """Map each former name to the current one. A name that is in use is never a former name."""
+    renamed = {}
+    for names in _connected_names(remembered, services):
+        in_use = [name for name in names if name in services]
+        latest = [name for name in names if name not in remembered]
+        current = next(iter([name for name in latest if name in services] or in_use or latest or names))
+        renamed |= {name: current for name in names if name != current and name not in services}
+    return renamed
+
+
+def was_problems(services: Mapping[str, Service]) -> Iterator[tuple[str, str]]:
+    """Yield the service and the message for each ``was`` that contradicts the rest of the file."""
+    successors: dict[str, str] = {}
+    for name, service in services.items():
+        for former in service.was:
+            if former == name:
+                yield name, "this is the service's own name; write the name that it had before"
+            elif former in services:
+                yield name, f"{former} is still a service; remove it, or give it a name that was never used"
+            elif successors.setdefault(former, name) != name:
+                yield name, f"{successors[former]} was {former} too; only one service can take over a history"
+
+
+def reused_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> Iterator[tuple[str, str, str]]:
+    """Yield each service that would share another's history: its name, the former name that it uses, and the other."""
+    for names in _connected_names(remembered, services):
+        in_use = [name for name in names if name in services]
+        owner = min(in_use, key=lambda name: (name in remembered, name not in remembered.values()), default="")
+        for name in (name for name in in_use if name != owner):
+            known: Collection[str] = {*remembered, *remembered.values()}
+            yield name, next((used for used in (name, *services[name].was) if used in known), name), owner
+
+
+def _connected_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> list[list[str]]:
+    """Return the sorted groups of names that renames connect."""
+    written = ((former, name) for name, service in services.items() for former in service.was)
+    groups: dict[str, frozenset[str]] = {}
+    for pair in (*remembered.items(), *written):
+        group = frozenset(pair).union(*(groups.get(name, ()) for name in pair))
+        groups |= dict.fromkeys(group, group)
+    return sorted(map(sorted, set(groups.values())))

@@ -1,0 +1,50 @@
+"""A service that is renamed during an outage keeps its incident, its history and its recipients."""
+
+import json
+
+import pytest
+from typer.testing import CliRunner
+
+from fivenines.cli import app
+from tests.end_to_end.test_reload import FIVENINES, Setup, failures, told, until
+from tests.site import site
+
+pytestmark = pytest.mark.end_to_end
+
+
+@pytest.mark.slow
+def test_a_rename_by_reload_and_a_restart_without_was(tmp_path):
+    with site() as shop, site() as hook:
+        service = {"url": shop.url(), "every": "500ms", "notify": {"webhook": hook.url()}}
+        setup = Setup(tmp_path, services={"shop": service})
+
+        def command(*words):
+            result = CliRunner().invoke(app, [*words, "--config", str(setup.file)])
+            assert result.exit_code == 0, result.output
+            return result.output
+
+        def summary():
+            return json.loads(setup.get("cfa", "/v1/status-page"))
+
+        with setup.running(FIVENINES, "up"):
+            shop.status = 500
+            until(lambda: told(hook, "trigger"))
+            page = told(hook, "trigger")[0]["id"]
+            command("incidents", "ack", page, "--by", "ada")
+            before = failures(setup, "shop")
+            setup.write(services={"market": service})
+            assert "add 'was: shop'" in command("config", "check")
+            assert setup.reload(0, services={"market": service | {"was": "shop"}})["warnings"] == []
+            assert failures(setup, "market") >= before > 0
+        setup.write(services={"market": service})
+        with setup.running(FIVENINES, "up"):
+            incident = json.loads(setup.get("cfa", f"/v1/incidents/{page}"))
+            assert (incident["state"], incident["acknowledged_by"], incident["services"]) == ("open", "ada", ["market"])
+            assert [row["name"] for row in summary()["services"]] == ["market"]
+            assert setup.get("console", "/status/badges/shop/state.svg").count("market")
+            shop.status = 200
+            until(lambda: told(hook, "resolve"))
+        assert [(body["notify"], body["incident"]["id"]) for _, body in hook.posts if body["notify"] != "update"] == [
+            ("trigger", page),
+            ("resolve", page),
+        ]
