@@ -10,6 +10,8 @@ from fivenines_core.io.variables import is_literal
 from fivenines_core.io.yaml_node import KeyPath, Node
 
 MAX_BARE_TIMEOUT_SECONDS = 120
+MIN_INTERVAL_MS = 100
+_STATUS_LIST = re.compile(r"[1-5](\d\d|xx)(\s*(,|\bor\b|\|)\s*[1-5](\d\d|xx))+")
 _TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")
 _FREE_TEXT_KEYS = {"headers", "form", "options", "env", "labels", "lacks", "talk", "apprise"}
 
@@ -32,6 +34,9 @@ def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
             yield leaf.message(path, doubt)
         if [key for key in path[2:] if isinstance(key, str)][-1:] == ["expect"] and _is_quoted_status(tree, path, leaf):
             yield leaf.message(path, "this is read as a status; remove the quotes, or for a text write expect_body")
+        if path[-1] == "expect" and leaf.plain and _STATUS_LIST.fullmatch(leaf.text()):
+            statuses = ", ".join(re.findall(r"[1-5][0-9x]{2}", leaf.text()))
+            yield leaf.message(path, f"this is read as a text of the body; for statuses write status: [{statuses}]")
     yield from _unreachable_latency_limits(tree, cfa)
 
 
@@ -54,8 +59,17 @@ def _is_free_text(path: KeyPath) -> bool:
 
 
 def _doubt(key: str | int, leaf: Node) -> str | None:
+    text = leaf.text()
+    if key == "every" and (match := re.fullmatch(r"([0-9]{1,9}) ?ms", text)) and int(match[1]) < MIN_INTERVAL_MS:
+        return f"{text} means milliseconds, a heavy load on the service; for minutes write {match[1]}m"
+    if re.fullmatch(r"\w+://\S+\s+", text):
+        return "this URL ends with a blank, which is sent as part of it; remove it, or write %20"
+    return _bare_number_doubt(key, text)
+
+
+def _bare_number_doubt(key: str | int, text: str) -> str | None:
     """Warn of a bare number that looks like milliseconds."""
-    if not re.fullmatch(r"[0-9]{1,9}", text := leaf.text()):
+    if not re.fullmatch(r"[0-9]{1,9}", text):
         return None
     number = int(text)
     is_long_timeout = key == "within" and number > MAX_BARE_TIMEOUT_SECONDS

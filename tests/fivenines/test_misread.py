@@ -103,3 +103,17 @@ def test_an_unusable_ping_token_is_named_once(tmp_path):
     (too_short,) = find_problems(config, ["cfa"])
     assert missing.startswith("f.yaml:3: services.shop.heartbeat.token_file: ")
     assert too_short.startswith("f.yaml:3: services.shop.heartbeat: ")
+
+
+@pytest.mark.parametrize(
+    ("lines", "remedy"),
+    [
+        (("url: https://a.example/", "expect: 200, 301"), "status: [200, 301]"),
+        (("url: https://a.example/", "every: 1ms"), "for minutes write 1m"),
+        (("every: 1m", 'url: "https://a.example/ "'), "ends with a blank"),
+    ],
+)
+def test_a_value_that_is_probably_a_slip_gets_a_warning(lines, remedy):
+    (warning,) = shop(*lines).origin.warnings
+    assert warning.startswith("f.yaml:4: services.shop.")
+    assert remedy in warning

@@ -4,11 +4,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from math import inf
 
+from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 
 Span = tuple[float, float]
 """A start and an end, which is infinite while the span lasts."""
+MIN_PAUSE_SECONDS = 3_600.0
+"""As in reports, an outage is taken to have continued through a shorter pause, such as a reboot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,14 +41,30 @@ def affects_customers(incident: Incident) -> bool:
     return is_real and bool(incident.operations or incident.evidence.failures)
 
 
+def is_pause(incident: Incident) -> bool:
+    """Return whether an incident records that no canary reported."""
+    return incident.finding == "monitoring_blind"
+
+
+def pauses_in(incidents: Iterable[Incident]) -> list[Span]:
+    """Return the long times, now over, in which nothing was probed. They are unknown, and so no part of an outage."""
+    spans = (span for incident in incidents if is_pause(incident) for span in incident.outages())
+    return [(start, end) for start, end in spans if end is not None and end - start >= MIN_PAUSE_SECONDS]
+
+
 def impact_of(
     incident: Incident,
     service: str,
     windows: Iterable[Window],
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]],
     at: float,
+    *,
+    pauses: Iterable[Span] = (),
 ) -> Impact:
-    """Return an incident's effect on a service. ``windows`` are those that have started and may concern the service."""
+    """Return an incident's effect on a service.
+
+    ``windows`` are those that have started and may concern the service. ``pauses`` come from :func:`pauses_in`.
+    """
     part = next((part for part in incident.affected if part.service == service), None)
     outages = [(start, inf if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
@@ -61,13 +80,21 @@ def impact_of(
             planned.append((window, window.end))
         elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
             planned.append((window, _contained_until(window, incident)))
-    unplanned = outages
+    unplanned = _while_probed(outages, incident, pauses)
     for window, end in planned:
         start, until = _widened(window, end, incident, service, is_latest=window is planned[-1][0])
         unplanned = _without(unplanned, (start, inf if until > at else until))
     is_outage = incident.severity == "page" and (part is None or part.was_due)
     is_planned = is_open and all(end < inf for _, end in unplanned)
     return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
+
+
+def _while_probed(outages: list[Span], incident: Incident, pauses: Iterable[Span]) -> list[Span]:
+    """Cut the pauses out of a failure of checks. It goes on after a pause only if a probe has failed since."""
+    for start, end in pauses if incident.affected else ():
+        is_over = incident.recovery is not None and incident.recovery.last_failure_at <= start + BLIND_SECONDS
+        outages = _without(outages, (start, inf if is_over else end))
+    return outages
 
 
 def _has_muted(window: Window, incident: Incident) -> bool:

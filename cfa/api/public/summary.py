@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 
 from cfa.api.public.days import CountsByDay, calendar_until, service_days
 from cfa.api.public.entries import incident_entry, maintenance_entry, moment
-from cfa.api.public.impact import Impact, affects_customers, impact_of
+from cfa.api.public.impact import Impact, affects_customers, impact_of, is_pause, pauses_in
 from cfa.api.services.board import ServiceBoard
 from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.config.policy import BLIND_SECONDS
@@ -34,7 +34,8 @@ _STATES: Mapping[str, public.State] = {
 
 def may_be_listed(incident: Incident) -> bool:
     """Return whether the status page needs to know about an incident."""
-    return affects_customers(incident) or any(entry.event == "published" for entry in incident.timeline)
+    is_published = any(entry.event == "published" for entry in incident.timeline)
+    return affects_customers(incident) or is_pause(incident) or is_published
 
 
 class SummaryBuilder:
@@ -70,10 +71,10 @@ class SummaryBuilder:
             for name in (names or self.rows) if window.has_started(self._at) else ():
                 started[name].append(window)
         impacts: dict[str, list[Impact]] = defaultdict(list)
-        entries = []
+        entries, pauses = [], pauses_in(self._incidents)
         for incident in self._incidents:
             own = [
-                impact_of(incident, name, started[name], self._evaluator.triage.expand_scope, self._at)
+                impact_of(incident, name, started[name], self._evaluator.triage.expand_scope, self._at, pauses=pauses)
                 for name in self._catalogue.services_of(incident)
                 if name in self.rows
             ]
