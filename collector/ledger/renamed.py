@@ -5,9 +5,11 @@ from dataclasses import replace
 from itertools import product
 
 import msgspec
+import numpy as np
 
 from collector.ledger.exclusion import Exclusion
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.totals import Totals, merge_totals
 
 
@@ -27,10 +29,17 @@ def under_all_names(exclusions: Iterable[Exclusion], renames: Renames) -> list[E
 
 
 def under_current_names(parts: Sequence[Totals], renames: Renames) -> Totals:
-    """Return the sum of totals that have the stored names."""
+    """Return the sum of the totals that were read for each of :func:`stored_filters`."""
     if not renames:
         return parts[0]
-    return merge_totals([_with_current_keys(totals, renames) for totals in parts])
+    selected = (parts[0], *(_of_services(totals) for totals in parts[1:]))
+    return merge_totals([_with_current_keys(totals, renames) for totals in selected])
+
+
+def _of_services(totals: Totals) -> Totals:
+    """Leave out a database table that happens to have a service's former name."""
+    is_service = np.array([bool(service_of(key.table or "", key.operation)) for key in totals.keys], np.bool_)
+    return totals.take(is_service[totals.key])
 
 
 def _with_current_keys(totals: Totals, renames: Renames) -> Totals:

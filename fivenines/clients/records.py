@@ -30,8 +30,8 @@ from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.totals import Totals
 
 INCIDENTS_FILE = "cfa.sqlite"
@@ -91,7 +91,9 @@ class Records:
                     yield collectors
             elif isinstance(self.counts, CollectorConfig):
                 own_history = open_history(self.counts, span=span)
-                with contextlib.closing(LedgerReader(self.counts.data_dir, own_history, renames=Renames(self.counts.renamed))) as reader:
+                with contextlib.closing(
+                    LedgerReader(self.counts.data_dir, own_history, renames=Renames(self.counts.renamed))
+                ) as reader:
                     yield reader
             else:
                 with contextlib.closing(History(self.counts, span=span)) as history:

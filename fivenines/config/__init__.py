@@ -218,7 +218,10 @@ def with_renames(config: Config) -> Config:
     if renamed is None or renamed == config.collector.renamed:
         return config
     update = {"renamed": renamed}
-    sections = {"collector": config.collector.model_copy(update=update), "console": config.console.model_copy(update=update)}
+    sections = {
+        "collector": config.collector.model_copy(update=update),
+        "console": config.console.model_copy(update=update),
+    }
     return config.model_copy(update=sections)
 
 

@@ -19,7 +19,7 @@ Saved = Mapping[str, Any]
 """A resolved configuration as JSON values. It may be empty, or come from an earlier version."""
 _SECTIONS: dict[str, Any] = {
     "canary": {"checks", "endpoints"},
-    "collector": {"service_counters", "renamed"},
+    "collector": {"service_counters"},
     "cfa": {"destinations", "jobs"},
 }
 
@@ -42,9 +42,7 @@ def keep_names(config: Config, previous: Saved) -> Config:
     probes = {target.name for target in config.canary.checks} | {target.name for target in config.canary.endpoints}
     owners = {endpoint.name: endpoint.service or "" for endpoint in config.canary.endpoints}
     names = _kept_names(config, owners, probes, _entries(previous, "canary", "endpoints"))
-    endpoints = tuple(
-        old.model_copy(update={"name": names.get(old.name, old.name)}) for old in config.canary.endpoints
-    )
+    endpoints = tuple(old.model_copy(update={"name": names.get(old.name, old.name)}) for old in config.canary.endpoints)
     update = {
         "canary": config.canary.model_copy(update={"endpoints": endpoints}),
         "unfilled": config.unfilled.renamed(names),
@@ -91,11 +89,14 @@ def _with_destination_names(cfa: CfaConfig, names: Mapping[str, str]) -> CfaConf
 
 def rename_hints(config: Config, previous: Saved) -> Iterator[str]:
     """Yield a warning for each new service that monitors the same as one that is gone, and for a misspelt ``was``."""
-    before, after = _monitored(previous), _monitored(as_saved(config))
-    renames = config.cfa.inventory.renames
-    gone = {targets: name for name, targets in before.items() if renames.name(name) not in after}
+    before, inventory = _monitored(previous), config.cfa.inventory
+    renames = inventory.renames
+    gone = {targets: name for name, targets in before.items() if renames.name(name) not in inventory.services}
+    if not gone:
+        return
+    after = _monitored(as_saved(config))
     for name, service in config.services.items():
-        if name in before or not gone:
+        if name in before:
             continue
         path, node, line = locate(("services", name), config.origin.tree)
         place = f"{node.file}:{line}: {'.'.join(map(str, path))}"

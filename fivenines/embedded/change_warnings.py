@@ -3,12 +3,14 @@
 import contextlib
 from collections.abc import Iterator
 
+from cfa.config import CfaConfig
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.config import Config
 from fivenines.config.misfits import misfit_mutes
-from fivenines.config.successors import rename_hints
+from fivenines.config.successors import Saved, rename_hints
 from fivenines.embedded.resolved import saved_settings
-from fivenines.embedded.wiring import resolve_monitoring
+
+_ADDRESS_KEYS = ("host", "port", "read_token_file", "operator_token_file")
 
 
 def change_warnings(config: Config) -> list[str]:
@@ -17,11 +19,12 @@ def change_warnings(config: Config) -> list[str]:
     The engine is queried only if this state folder has been used: another may be listening on the same port.
     """
     previous = saved_settings(config.state_dir) if config.services else {}
-    return [*rename_hints(config, previous), *_misfit_mutes(config)] if previous else []
+    return [*rename_hints(config, previous), *_misfit_mutes(config, previous)] if previous else []
 
 
-def _misfit_mutes(config: Config) -> Iterator[str]:
-    client = AlarmEngineClient.from_config(resolve_monitoring(config, config.state_dir).cfa)
+def _misfit_mutes(config: Config, previous: Saved) -> Iterator[str]:
+    running = CfaConfig.model_validate({key: value for key, value in previous["cfa"].items() if key in _ADDRESS_KEYS})
+    client = AlarmEngineClient.from_config(running)
     with contextlib.suppress(EngineUnreachable, RequestRejected):
         for kind in ("silences", "maintenance"):
             yield from misfit_mutes(client.mutes(kind, everything=False), config.cfa.inventory)

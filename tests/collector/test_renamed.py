@@ -43,7 +43,9 @@ async def test_the_file_and_the_history_are_read_under_current_names(tmp_path):
         assert world.history.catalog.starts(world.ledger.name, DAY, DAY + 300)
         expected = {("market", False): 22, ("market/cart", False): 200, ("shop", False): 2_000}
         assert sums(await reader.totals("tables", DAY, DAY + 9_000)) == expected
-        assert sums(await reader.totals("tables", DAY, DAY + 9_000, where={"table": "market"})) == {("market", False): 22}
+        assert sums(await reader.totals("tables", DAY, DAY + 9_000, where={"table": "market"})) == {
+            ("market", False): 22
+        }
     await world.close()
 
 
@@ -51,7 +53,9 @@ async def test_the_file_and_the_history_are_read_under_current_names(tmp_path):
 async def test_an_exclusion_under_either_name_covers_both(tmp_path, name):
     with contextlib.closing(Ledger(tmp_path, renames=RENAMES)) as ledger:
         ledger.apply([make_batch(1, at=DAY, readings=tuple(readings(DAY)))], at=DAY)
-        ledger.exclude(Exclusion(start=DAY, end=DAY + 300, where=(("service", name),), reason="r", who="a", made_at=DAY))
+        ledger.exclude(
+            Exclusion(start=DAY, end=DAY + 300, where=(("service", name),), reason="r", who="a", made_at=DAY)
+        )
         ledger.seal(at=DAY + 90_000, after_seconds=600, reopened=True, limit=10)
         with contextlib.closing(LedgerReader(tmp_path, renames=RENAMES)) as reader:
             totals = await reader.totals("tables", DAY, DAY + 300)

@@ -32,14 +32,20 @@ def test_a_rename_by_reload_and_a_restart_without_was(tmp_path):
             page = told(hook, "trigger")[0]["id"]
             command("incidents", "ack", page, "--by", "ada")
             before = failures(setup, "shop")
+            command("silence", "add", "--scope", "service=shop", "--severity", "watch", "--for", "1h", "--by", "ada")
             setup.write(services={"market": service})
-            assert "add 'was: shop'" in command("config", "check")
+            warnings = command("config", "check")
+            assert ("add 'was: shop'" in warnings, "has no effect: there is no service 'shop'" in warnings) == (
+                True,
+                True,
+            )
             assert setup.reload(0, services={"market": service | {"was": "shop"}})["warnings"] == []
             assert failures(setup, "market") >= before > 0
         setup.write(services={"market": service})
         with setup.running(FIVENINES, "up"):
             incident = json.loads(setup.get("cfa", f"/v1/incidents/{page}"))
             assert (incident["state"], incident["acknowledged_by"], incident["services"]) == ("open", "ada", ["market"])
+            assert json.loads(setup.get("cfa", "/v1/silences"))["silences"][0]["scope"] == {"service": "market"}
             assert [row["name"] for row in summary()["services"]] == ["market"]
             assert setup.get("console", "/status/badges/shop/state.svg").count("market")
             shop.status = 200

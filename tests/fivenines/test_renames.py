@@ -50,7 +50,9 @@ def test_the_folder_remembers_a_chain_of_renames_without_was_and_follows_one_bac
 def test_a_former_name_cannot_go_to_another_service(newcomer):
     run_with(market={"url": URL, "was": "shop"})
     (problem,) = used_folder.reused_name_problems(config_of(market=URL, **newcomer))
-    assert problem.startswith(f"f.yaml:1: services.{next(iter(newcomer))}: the history under the name shop belongs to market")
+    assert problem.startswith(
+        f"f.yaml:1: services.{next(iter(newcomer))}: the history under the name shop belongs to market"
+    )
 
 
 @pytest.mark.parametrize(
@@ -122,7 +124,7 @@ cfa:
 def test_more_services_than_the_engine_follows_are_refused(monkeypatch):
     monkeypatch.setattr(capacity, "MAX_NODES", 8)
     config_of(a=URL, b=URL)
-    with pytest.raises(ConfigError, match="f.yaml:1: services: 3 services with 3 checks are more than"):
+    with pytest.raises(ConfigError, match=r"f\.yaml:1: services: 3 services with 3 checks are more than"):
         config_of(a=URL, b=URL, c=URL)
 
 
