@@ -7,8 +7,6 @@ removed service do. The counts of probes, the silences and the maintenance windo
 
 from typing import Any
 
-import numpy as np
-
 from cfa.incidents.renaming import with_current_names
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.packing import pack, unpack
@@ -97,7 +95,8 @@ def _move_counts(stored: Any, successors: dict[int, int]) -> Any:
         return stored
     if "bytes" not in stored:
         return {key: _move_counts(value, successors) for key, value in stored.items()}
-    counts, formers = unpack(stored), list(successors)
-    np.add.at(counts, (slice(None), list(successors.values())), counts[:, formers])
-    counts[:, formers] = 0
+    counts = unpack(stored)
+    for former, successor in successors.items():
+        counts[:, successor] += counts[:, former]
+        counts[:, former] = 0
     return pack(counts)

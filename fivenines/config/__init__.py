@@ -9,7 +9,7 @@ import json
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 import msgspec
 from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
@@ -159,6 +159,9 @@ class Config(Watched):
         return (self._origin.zone,) if self._origin.zone else self.canary.zones
 
 
+_Config = TypeVar("_Config", bound=Config)
+
+
 class ConfigError(Exception):
     """An invalid configuration. The message has one line per problem: ``file:line: key: how to fix it``."""
 
@@ -212,7 +215,7 @@ def remembered_renames(state_dir: Path) -> dict[str, str]:
         return {}
 
 
-def with_renames(config: Config) -> Config:
+def with_renames(config: _Config) -> _Config:
     """Fill in the former names of services. A saved configuration has no ``services``, and has them already."""
     renamed = current_names(remembered_renames(config.state_dir), config.services) if config.services else None
     if renamed is None or renamed == config.collector.renamed:

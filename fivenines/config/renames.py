@@ -14,7 +14,7 @@ RENAMES_FILE = "renames.json"
 
 def current_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> dict[str, str]:
     """Map each former name to the current one. A name that is in use is never a former name."""
-    renamed = {}
+    renamed: dict[str, str] = {}
     for names in _connected_names(remembered, services):
         in_use = [name for name in names if name in services]
         latest = [name for name in names if name not in remembered]
