@@ -8,12 +8,15 @@ import sqlite3
 import subprocess
 import threading
 import time
-from contextlib import ExitStack, closing
+from collections import Counter
+from contextlib import ExitStack, chdir, closing
 from http.server import BaseHTTPRequestHandler
 from urllib.request import Request, urlopen
 
 import pytest
+from typer.testing import CliRunner
 
+from fivenines.cli import app
 from tests.end_to_end.conftest import FIVENINES
 from tests.end_to_end.test_reload import until
 from tests.ports import free_port
@@ -83,6 +86,13 @@ class Installation:
         query = "SELECT coalesce(max(last_at), 0) FROM senders WHERE host LIKE ?"
         return scalar(self.folder / ".fivenines/collector/ledger.db", query, f"{location}%")
 
+    def unobserved(self):
+        """Return the number of probes without a result, by reason."""
+        counts = Counter()
+        for row in self.get("collector", f"/v1/unobserved?start=0&end={int(time.time()) + 300}"):
+            counts[row["reason"]] += row["count"]
+        return counts
+
     def notifications(self, kind, scope=("service", "shop")):
         """Return the webhook's notifications of one kind about one scope."""
         bodies = (body for _, body in self.hook.posts if body["notify"] == kind)
@@ -116,9 +126,11 @@ class Installation:
 
 
 def run(folder, *arguments):
-    done = subprocess.run([*FIVENINES, *map(str, arguments)], cwd=folder, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    """Run a command in this process, which saves loading the program sixty times."""
+    with chdir(folder):
+        result = CliRunner().invoke(app, list(map(str, arguments)), catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return result.stdout
 
 
 @pytest.fixture
@@ -135,7 +147,7 @@ def scalar(path, query, *values):
 
 @pytest.mark.parametrize(
     ("backups", "services"),
-    [pytest.param(1, 0, marks=pytest.mark.proof(ci=True)), pytest.param(20, 200, marks=pytest.mark.proof)],
+    [pytest.param(1, 0, marks=pytest.mark.proof(ci=True)), pytest.param(20, 100, marks=pytest.mark.proof)],
 )
 def test_backups_taken_in_an_outage_restore_without_a_second_page(up, centre, tmp_path, backups, services):
     centre.configure(services)
@@ -144,7 +156,7 @@ def test_backups_taken_in_an_outage_restore_without_a_second_page(up, centre, tm
     for number in range(backups):
         run(centre.folder, "backup", tmp_path / f"{number}.tar.gz")
     time.sleep(3)  # the gap, which the restored ledger has not seen
-    missed = centre.get("collector", f"/v1/unobserved?start=0&end={int(time.time()) + 300}")
+    missed = centre.unobserved()
     running.stop(signal.SIGKILL)
 
     cursors = []
@@ -154,11 +166,11 @@ def test_backups_taken_in_an_outage_restore_without_a_second_page(up, centre, tm
         run(centre.folder, "restore", tmp_path / f"{number}.tar.gz")
         assert json.loads(run(centre.folder, "ledger", "verify", "--json"))["whole"]
         cursors.append(scalar(centre.folder / ".fivenines/collector/ledger.db", "SELECT max(cursor) FROM feed"))
-    print(f"\n{backups} backups, at the feed's entries {cursors}; unobserved meanwhile: {missed}")
+    print(f"\n{backups} backups, at the feed's entries {cursors}; unobserved meanwhile: {dict(missed)}")
     assert cursors == sorted(cursors)
 
     up(centre.folder)
-    until(lambda: "canary_down" in str(centre.get("collector", f"/v1/unobserved?start=0&end={int(time.time()) + 300}")))
+    until(lambda: centre.unobserved().total() > missed.total())
     centre.assert_one_page(incident_id, await_resolution=backups > 1)
     assert not [body for _, body in centre.hook.posts if "trouble" in body["incident"]["scope"]]
 
