@@ -4,24 +4,17 @@ import contextlib
 import fcntl
 import os
 import shutil
-import sqlite3
 import tempfile
 import time
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from canary.reporting.counts import BatchContent
-from canary.reporting.spool_files import DiskStore
-from canary.schedule.plan import hosts
 from collector.gateway.folder import GatewayFolder
-from collector.ledger.file import database_path
 from fivenines.backup.layout import LEDGER_JOURNAL, SET_ASIDE_PREFIX, Layout
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, STATE, BackupError
 from fivenines.backup.naming import timestamp
 from fivenines.backup.scratch import require_space
-from fivenines.config import Config
 from fivenines_core.io.durable_files import make_folder, sync_folder
-from fivenines_core.io.read_only_database import connect_read_only
 
 
 @contextlib.contextmanager
@@ -43,7 +36,7 @@ def stopped(layout: Layout) -> Iterator[None]:
         yield
 
 
-def restore_state(unpacked: Path, layout: Layout, config: Config, *, force: bool) -> Path | None:
+def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Path | None:
     """Move the unpacked sections into their folders, and return the folder with the former state, if there was any.
 
     Raises :class:`BackupError`, before anything is changed, if there is state and ``force`` is False.
@@ -68,9 +61,9 @@ def restore_state(unpacked: Path, layout: Layout, config: Config, *, force: bool
         for entry in (unpacked / section).iterdir():
             shutil.move(entry, folder / entry.name)
     if COLLECTOR in arrivals:
-        # As after a power cut: the collector skips the cursors that the engine may have read from its memory.
+        # As after a power cut, the collector skips the cursors that the engine may have read from its memory, and
+        # records the gap as unobserved.
         (arrivals[COLLECTOR] / LEDGER_JOURNAL).touch(0o600)
-    _start_spools(layout, config)
     _finish(layout)
     return set_aside
 
@@ -88,23 +81,6 @@ def _set_aside(existing: dict[str, list[Path]], state_dir: Path) -> Path:
         for entry in entries:
             shutil.move(entry, folder / entry.name)
     return target
-
-
-def _start_spools(layout: Layout, config: Config) -> None:
-    """Note in each local canary's spool when the ledger last heard from it, so that it reports the gap as unobserved."""
-    ledger = database_path(layout.folders[COLLECTOR])
-    if config.canary.spool.dir is None or not ledger.exists():
-        return
-    try:
-        with contextlib.closing(connect_read_only(ledger)) as database:
-            last_at = dict(database.execute("SELECT host, max(last_at) FROM senders GROUP BY host"))
-    except sqlite3.OperationalError:  # an empty file, which the verification has reported
-        return
-    for host in hosts(config.canary):
-        if host.name in last_at:
-            spool = DiskStore(layout.folders[CANARY] / host.name, max_bytes=config.canary.spool.max_bytes)
-            spool.put(BatchContent(), now=last_at[host.name], keep=True)
-            spool.close()
 
 
 def _finish(layout: Layout) -> None:

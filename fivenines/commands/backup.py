@@ -126,7 +126,7 @@ def _restore(
     layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
     try:
         with stopped(layout):
-            set_aside = restore_state(unpacked, layout, config, force=force)
+            set_aside = restore_state(unpacked, layout, force=force)
     except BackupError:
         for created in plan.missing:
             created.unlink()
