@@ -39,6 +39,8 @@ class _Table:
         missing = len(self.names) - len(row)
         if self.has_rowid != (rowid is not None) or missing not in (0, int(self.name in ("series", "sealed"))):
             return False
+        if self.name in ("identity", "reopened") and (rowid == 1) != (self.name == "identity"):  # of the same shape
+            return False
         return all(isinstance(value, types) for value, types in zip(row, self.types, strict=False))
 
     def insert(self, database: sqlite3.Connection, rowid: int | None, row: Row) -> None:

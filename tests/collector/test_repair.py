@@ -65,7 +65,7 @@ def test_the_first_page_of_each_table_and_index_in_turn(original, tmp_path):
         result = repair_offline(folder)
         assert result.kept_as.read_bytes()[(page - 1) * PAGE :][:PAGE] == bytes(PAGE), name
         assert stored_counts(folder) == stored_counts(original), name
-        for table in ("identity", "series", "failures"):
+        for table in ("identity", "reopened", "series", "failures"):
             assert query(folder, f"SELECT * FROM {table}") == query(original, f"SELECT * FROM {table}"), name
         with contextlib.closing(Ledger(folder)) as ledger:
             assert ledger.apply([make_batch(1, at=START + 12_000, boot="next")], at=START + 12_000)[0].cursor > 40
