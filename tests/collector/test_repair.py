@@ -64,7 +64,11 @@ def test_the_first_page_of_each_table_and_index_in_turn(original, tmp_path):
         zero(folder, page)
         result = repair_offline(folder)
         assert result.kept_as.read_bytes()[(page - 1) * PAGE :][:PAGE] == bytes(PAGE), name
-        assert stored_counts(folder) == stored_counts(original), name
+        if name == "running":  # a table without row ids has rows in its inner pages, too
+            assert "counts of the last minutes" in result.losses
+            assert 0 < stored_counts(original).total() - stored_counts(folder).total() < 80
+        else:
+            assert stored_counts(folder) == stored_counts(original), name
         for table in ("identity", "reopened", "series", "failures"):
             assert query(folder, f"SELECT * FROM {table}") == query(original, f"SELECT * FROM {table}"), name
         with contextlib.closing(Ledger(folder)) as ledger:
