@@ -111,10 +111,8 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     renames = Renames(config.renamed)
     ledger = Ledger(config.data_dir, renames=renames, clock=clock)
     history = _open_history_if_enabled(config)
-    writer, reader = (
-        LedgerWriter(ledger, clock=clock),
-        LedgerReader(config.data_dir, history, renames=renames, feed_tail=ledger.feed_tail),
-    )
+    writer = LedgerWriter(ledger, clock=clock)
+    reader = LedgerReader(config.data_dir, history, renames=renames, feed_tail=ledger.feed_tail)
     registry = CollectorRegistry()
     metrics = Metrics(registry)
     confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
@@ -127,18 +125,8 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     writer.status.on_stored = _combine_listeners(
         joiner.on_stored, confirmations.on_stored, *([totals_collector.record] if totals_collector else [])
     )
-    tasks = [
-        counters.run,
-        scraper.run,
-        joiner.run,
-        customers.run,
-        Housekeeper(config, writer, metrics, clock=clock).run,
-    ]
-    tasks += [FileUpkeep(ledger, writer, clock).run, partial(ports.watch_disk, config.data_dir, "collector")]
-    if history is not None:
-        from collector.history.retention import HistoryMaintainer  # noqa: PLC0415 (loaded with the history)
-
-        tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=clock).run)
+    tasks = [counters.run, scraper.run, joiner.run, customers.run]
+    tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
         folder, late = config.data_dir, config.late_seconds
         intake = JetStreamIntake(config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock)
@@ -164,6 +152,28 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     return Collector(
         config, metrics, ledger, writer, history, reader, confirmations, customers, counters, api, tuple(tasks)
     )
+
+
+def _build_maintenance(
+    config: CollectorConfig,
+    ports: Ports,
+    ledger: Ledger,
+    writer: LedgerWriter,
+    *,
+    history: "History | None",
+    metrics: Metrics,
+) -> list[Callable[[], Coroutine[Any, Any, None]]]:
+    """Return the background tasks that look after the stored data and its disk."""
+    tasks: list[Callable[[], Coroutine[Any, Any, None]]] = [
+        Housekeeper(config, writer, metrics, clock=ports.clock).run,
+        FileUpkeep(ledger, writer, ports.clock).run,
+        partial(ports.watch_disk, config.data_dir, "collector"),
+    ]
+    if history is not None:
+        from collector.history.retention import HistoryMaintainer  # noqa: PLC0415 (loaded with the history)
+
+        tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=ports.clock).run)
+    return tasks
 
 
 def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
