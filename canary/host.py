@@ -33,8 +33,8 @@ from canary.schedule.plan import Host, cells
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from canary.worker import TableWorker
 from fivenines_core.io.restarts import keep_running
+from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.fleet import CanaryReport
 from fivenines_core.wire.observation import OperationClass
 from fivenines_core.wire.series import Health
 

@@ -18,7 +18,7 @@ from canary.reporting.transport_setup import spool_for
 from canary.schedule.plan import Host
 from canary.zone import Zone
 from fivenines_core.io.process_metrics import VERSION
-from fivenines_core.wire.fleet import CanaryReport
+from fivenines_core.wire.canary_report import CanaryReport
 
 SPOOL_BYTES = 256 * 1024 * 1024
 """Enough for five minutes of a thousand checks that all fail every two seconds."""

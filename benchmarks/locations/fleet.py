@@ -18,8 +18,8 @@ from canary.config import CanaryConfig
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Host, hosts
+from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.fleet import REPORT_SECONDS, CanaryReport
 from fivenines_core.wire.observation import Level, Outcome
 
 LOCATIONS, CHECKS, EVERY_SECONDS = 30, 1000, 30

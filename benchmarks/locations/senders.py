@@ -17,8 +17,8 @@ from canary.reporting.http import POST_TIMEOUT_SECONDS
 from canary.reporting.reporter import PAUSE_SECONDS
 from fivenines_core.model.join_token import JoinToken
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate
+from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import decode_confirmation_requests
-from fivenines_core.wire.fleet import CanaryReport
 
 WAIT_SECONDS = 20
 TICK_SECONDS = 0.01

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from canary.joining.settings import AppliedAssignment
-from fivenines_core.wire.fleet import UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
 
 NAMES_MAX = 5
 UNUSABLE_MAX = 20

@@ -16,7 +16,7 @@ import msgspec
 
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.wire.assignment import Assignment, GatewayAddress
-from fivenines_core.wire.fleet import UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
 
 T = TypeVar("T")
 

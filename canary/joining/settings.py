@@ -24,7 +24,7 @@ from canary.kinds.kind import Kind
 from canary.kinds.registry import CanarySection
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.assignment import Assignment
-from fivenines_core.wire.fleet import UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
 
 UNREADABLE = "unreadable"
 """The digest of an assignment that this version cannot decode. It matches no other, so the centre opens a ticket."""

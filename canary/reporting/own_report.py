@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from canary.config import CanaryConfig
 from fivenines_core.model.plain_text import one_line, shorten
-from fivenines_core.wire.fleet import REPORT_SECONDS, UNUSABLE_MAX, CanaryReport, UnusableCheck
+from fivenines_core.wire.canary_report import REPORT_SECONDS, UNUSABLE_MAX, CanaryReport, UnusableCheck
 from fivenines_core.wire.series import Health
 
 NAME_CHARS, DETAIL_CHARS = 128, 500

@@ -8,7 +8,7 @@ from cfa.messages.description import MAX_NAME_CHARS, Description, Situation, som
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.plain_text import one_line, shorten
-from fivenines_core.wire.fleet import UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
 
 MAX_LISTED = 5
 MAX_DETAIL_CHARS = 200

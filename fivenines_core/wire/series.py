@@ -6,7 +6,7 @@ collector's ordered log of what it received, which the alarm engine reads.
 
 from dataclasses import dataclass, field
 
-from fivenines_core.wire.fleet import CanaryReport
+from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)

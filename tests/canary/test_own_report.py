@@ -13,8 +13,8 @@ from canary.reporting.spool import Spool
 from canary.reporting.transport import SendResult
 from collector.ingest import shape
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport, UnusableCheck
 from fivenines_core.wire.codec import Batch, encode_batch
-from fivenines_core.wire.fleet import REPORT_SECONDS, CanaryReport, UnusableCheck
 from fivenines_core.wire.series import Health
 from tests.canary.test_process import free_ports, running
 from tests.canary.world import collector_server

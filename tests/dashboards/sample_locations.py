@@ -6,7 +6,8 @@ import numpy as np
 from cfa.statistics.by_location import figures_by_location
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.by_location import ByLocation
-from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus, UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
+from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus
 
 
 def healthy(name: str, now: float, **changes) -> LocationStatus:

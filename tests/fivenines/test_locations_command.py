@@ -20,7 +20,8 @@ from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.single import _SingleComponent
 from fivenines_core.model.join_token import JoinToken
-from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus, UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
+from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus
 from tests.collector.gateway.centre import until
 from tests.fivenines.test_inventory import _RecordingRunner
 from tests.ports import free_port

@@ -6,7 +6,7 @@ Times are those at which the collector received something, unless stated otherwi
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS
-from fivenines_core.wire.fleet import REPORT_SECONDS, CanaryReport, UnusableCheck
+from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport, UnusableCheck
 from fivenines_core.wire.series import FeedEntry, Health
 
 REORDER_SECONDS = 2 * REPORT_SECONDS

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from cfa.engine.evaluator import Evaluator
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
-from fivenines_core.wire.fleet import CanaryReport
+from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.checks.story import Story

@@ -8,7 +8,7 @@ import pytest
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.fleet import CanaryReport, UnusableCheck
+from fivenines_core.wire.canary_report import CanaryReport, UnusableCheck
 from fivenines_core.wire.series import Health
 from tests.cfa.test_cfa_server import config_for
 from tests.cfa.test_services_api import collector, engine

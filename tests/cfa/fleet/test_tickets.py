@@ -8,7 +8,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.fleet import UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
 from tests.cfa.fleet.story import FleetStory, Host
 from tests.cfa.test_older_snapshots import SNAPSHOTS
 from tests.cfa.world import START, ZONES, World, power_off

@@ -13,7 +13,7 @@ from cfa.detectors.rules import failing_destinations, tasks
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import DeliveryBacklog, DrillDelivery, Notification
 from cfa.messages.message import MessageContext
-from fivenines_core.wire.fleet import UnusableCheck
+from fivenines_core.wire.canary_report import UnusableCheck
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, Series, TargetState, Unobserved
 from tests.cfa import world
