@@ -184,14 +184,17 @@ def test_a_scheduled_backup_recovers_from_a_failure_and_keeps_a_location_joined(
     token = run(centre.folder, "locations", "add", "az1", "--token-only").strip()
     location.mkdir()
 
+    def ticket_states():
+        return [body["incident"]["state"] for body in centre.notifications("ticket", ("trouble", "backup_failed"))]
+
     with ExitStack() as stack:
         command = [*FIVENINES, "join", f"https://{gateway}", "--token", token]
         stack.callback(stack.enter_context(subprocess.Popen(command, cwd=location)).terminate)
         until(lambda: centre.last_result_at("az1"))
-        until(lambda: centre.notifications("trigger", ("trouble", "backup_failed")))
+        until(ticket_states)
         centre.configure(backup=str(backups), gateway={"listen": gateway})
         assert "reloaded backup.to" in run(centre.folder, "config", "reload")
-        until(lambda: centre.notifications("resolve", ("trouble", "backup_failed")), 180)
+        until(lambda: ticket_states() == ["open", "closed"], 180)
         running.stop(signal.SIGKILL)
 
         centre.folder = tmp_path / "restored"
