@@ -121,6 +121,8 @@ async def test_a_running_collector_repairs_itself(config_of, monkeypatch, is_fou
     config = config_of()
     async with running(config) as client:
         await client.post(success(1, at=time.time()))
+    while query(config.data_dir, "PRAGMA wal_checkpoint(TRUNCATE)")[0][0]:  # a reader may outlast the collector
+        await asyncio.sleep(0.02)
     zero(config.data_dir, root_of(config.data_dir, "failures" if is_found_by_a_write else "exports"))
     if is_found_by_a_write:
         monkeypatch.setattr(rebuild, "find_damage", lambda _path: "")
