@@ -8,7 +8,7 @@ from pathlib import Path
 
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, SECRETS, STATE
 from fivenines.config import Config
-from fivenines.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.yaml_values import expand_home
 
 ENGINE_DATABASE = "cfa.sqlite"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import msgspec
 
-from fivenines.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 
 RUNNING = "running.json"
 _STATE_DIR = re.compile(r"""state_dir["']?[ \t]*:[ \t]*["']?([^"'\r\n,}#]+)""")

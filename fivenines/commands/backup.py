@@ -23,8 +23,8 @@ from fivenines.commands.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.backup import BackupConfig, checked_location
 from fivenines.config.origin import Purpose
-from fivenines.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_variables
+from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line
 

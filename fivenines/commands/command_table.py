@@ -13,7 +13,7 @@ from typing import Any
 import typer
 import typer.main
 
-from fivenines.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 
 COMMANDS = {
     "up": "up:up",

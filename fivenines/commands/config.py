@@ -14,10 +14,10 @@ from fivenines.commands.preflight import PreflightResults, run_preflight
 from fivenines.commands.progress import spinner
 from fivenines.config import Config, ConfigError, default_file, json_schema, load
 from fivenines.config.origin import EVERYTHING, Purpose
-from fivenines.default_paths import DEFAULT_FILES
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines.embedded.used_folder import demo_problem, reused_name_problems
+from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.validation_errors import format_error_list
 
 app = typer.Typer(

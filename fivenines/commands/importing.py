@@ -13,12 +13,12 @@ from fivenines.config import ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import NotEditable, add_sections
 from fivenines.config.includes import Includes
 from fivenines.config.origin import Purpose
-from fivenines.default_paths import DEFAULT_FILES
 from fivenines.importing.model import Findings, Settings
 from fivenines.importing.plan import plan_additions
 from fivenines.importing.report import report_json, report_lines
 from fivenines.importing.sources import read_sources
 from fivenines.importing.texts import VARIABLE, scalars
+from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.plain_text import one_line
 

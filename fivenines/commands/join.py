@@ -15,8 +15,8 @@ from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membersh
 from canary.joining.gateway_link import Unreachable
 from fivenines.commands.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
 from fivenines.commands.output import fail
-from fivenines.default_paths import DEFAULT_STATE_DIR
 from fivenines.embedded.runtime import keep_heap_small, run
+from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.join_token import JoinToken
 

@@ -15,8 +15,8 @@ from canary.joined_process import WRONG_CLOCK_SECONDS, JoinedCanary
 from canary.joining.announcements import count_checks, describe_clock, describe_unusable
 from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from fivenines.commands.output import FINDING, JsonOption, fail, first_cause, print_json
-from fivenines.default_paths import DEFAULT_STATE_DIR
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
+from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 

@@ -17,8 +17,8 @@ from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_
 from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import holds_password
-from fivenines.default_paths import DEFAULT_FILES
 from fivenines.embedded.resolved import FOR_COMMANDS
+from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 

@@ -38,7 +38,7 @@ from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines.config.source import Source
 from fivenines.config.unfilled import Unfilled, find_unfilled
-from fivenines.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list

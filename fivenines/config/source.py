@@ -11,7 +11,7 @@ from fivenines.config.includes import Includes
 from fivenines.config.origin import Origin, Purpose
 from fivenines.config.variable_names import with_check_names
 from fivenines.config.variable_needs import is_needed, probed_elsewhere, stand_ins
-from fivenines.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import Use, fill_variables
