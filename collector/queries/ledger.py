@@ -123,13 +123,13 @@ class LedgerReader:
         """Read the feed from the file. An unreadable part is skipped once newer entries wait, so that paging goes on."""
         try:
             try:
-                return _read_feed(self._get_connection(), after, limit)
+                return _read_feed(self._get_connection(), after, limit, tail)
             except sqlite3.OperationalError as error:
                 if not is_disk_failure(error):
                     raise
                 uri = f"{self._path.absolute().as_uri()}?immutable=1"  # on a full disk, the WAL cannot be opened
                 with contextlib.closing(sqlite3.connect(uri, uri=True)) as database:
-                    return _read_feed(database, after, limit)
+                    return _read_feed(database, after, limit, tail)
         except sqlite3.DatabaseError as error:
             if (
                 tail.rows
@@ -525,11 +525,23 @@ def read_unsealed_table(database: sqlite3.Connection, start: int, only: Sequence
     return columns.sum_tables([np.array([row[1:] for row in rows], dtype=np.int64).reshape(-1, columns.COLUMNS).T])
 
 
-def _read_feed(database: sqlite3.Connection, after: int, limit: int) -> tuple[int | None, list[bytes]]:
+def _read_feed(
+    database: sqlite3.Connection, after: int, limit: int, tail: FeedTail | None = None
+) -> tuple[int | None, list[bytes]]:
+    """Read a page that begins in the file. It continues in ``tail``, since readers take a short page for the last."""
     (oldest,) = database.execute("SELECT min(cursor) FROM feed").fetchone()
-    query = "SELECT body FROM feed WHERE cursor > ? ORDER BY cursor LIMIT ?"
+    query = "SELECT cursor, body FROM feed WHERE cursor > ? ORDER BY cursor LIMIT ?"
+
+    def bodies(rows: Iterable[tuple[int, bytes]]) -> Iterator[bytes]:
+        last, count = after, 0
+        for last, body in rows:  # noqa: B007 -- the tail continues after the last cursor
+            count += 1
+            yield body
+        if tail is not None and count:
+            yield from (body for _, _, body in tail.select(last, limit - count))
+
     with contextlib.closing(database.execute(query, (after, limit))) as rows:
-        return oldest, _unpack_entries(body for (body,) in rows)
+        return oldest, _unpack_entries(bodies(rows))
 
 
 def _unpack_entries(bodies: Iterable[bytes]) -> list[bytes]:

@@ -73,15 +73,15 @@ async def test_waiting_probes_are_bounded_and_the_limit_is_named(monkeypatch):
 
     async def attempt(check, probe):
         if check.name != "fine":
-            waiting.add(id(probe))
+            waiting.add(task := asyncio.current_task())
             try:
                 await asyncio.Event().wait()
             finally:
-                waiting.remove(id(probe))
+                waiting.remove(task)
         return Trace()
 
     def is_done(seen):
-        assert len(waiting) <= 9  # one may be on its way out
+        assert sum(not task.cancelling() for task in waiting) <= probe_slots.MIN_CAPACITY
         reasons = [reason for _, reason in seen]
         return "out_of_files" in reasons and reasons[reasons.index("out_of_files") :].count("result") >= 3
 

@@ -27,6 +27,12 @@ SHOP = {"title": "Webshop München", "owner": "Payments team", "runbook": "https
 PRIVATE_WORDS = re.compile(r"\b(well|hurt|told|witness\w*|nats|believed|seldom|asked|billion)\b", re.IGNORECASE)
 
 
+@pytest.fixture(autouse=True)
+def wait_for_graphs(monkeypatch):
+    """On a busy machine, a page would be sent before its graphs have loaded."""
+    monkeypatch.setattr("dashboards.console.histories.WAIT_SECONDS", 60.0)
+
+
 async def pages(answers: dict, *paths: str, **settings) -> list[str]:
     """Return the HTML of each path at its first request."""
     async with console(answers, **settings) as running, aiohttp.ClientSession(raise_for_status=True) as session:

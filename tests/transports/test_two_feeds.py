@@ -79,12 +79,12 @@ async def test_a_reader_that_is_ahead_of_what_the_loop_knows_is_not_told_of_anot
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """An entry is in the file before the writer's thread has told the loop of it: whoever has read it may ask for the next."""
-    wake = LedgerWriter._wake
+    resolve = LedgerWriter._resolve
 
-    def late(writer: LedgerWriter, newest: int, received_at: float) -> None:
-        writer._thread.loop.call_later(1.0, wake, writer, newest, received_at)
+    def with_old_position(writer: LedgerWriter, *arguments) -> None:
+        resolve(writer, *arguments[:-1], (0, 0, 0.0))
 
-    monkeypatch.setattr(LedgerWriter, "_wake", late)
+    monkeypatch.setattr(LedgerWriter, "_resolve", with_old_position)
     async with running(CollectorConfig(port=free_port(), data_dir=tmp_path)) as client:
         await post(client, "az1-canary-1", range(1, 3))
         async with client.session.get(f"{client.base}/v1/feed?after=0") as answer:
