@@ -146,11 +146,15 @@ def _upsert(client: GrafanaClient, config: GrafanaConfig, folder: str, dashboard
 
 
 def _get_or_none(get: Callable[[str], Json], uid: str) -> Json | None:
-    """Return the object with this uid, or None if Grafana responds with 404."""
+    """Return the object with this uid, or None if it may be missing.
+
+    Grafana checks the permission on an object before it looks for it, so only an Admin gets 404; an Editor gets 403.
+    If the permission really is missing, the write that follows is rejected.
+    """
     try:
         return get(uid)
     except GrafanaException as error:
-        if error.status_code == 404:
+        if error.status_code in (403, 404):
             return None
         raise
 

@@ -55,6 +55,9 @@ def board(name: str, title: str, description: str, *lines: str | Sequence[Panel]
     result: Json = json.loads(JSONEncoder().encode(builder.build()))
     for number, panel_json in enumerate(result["panels"], start=1):
         panel_json["id"] = number
+    # The SDK always writes "inControlsMenu", which takes these out of the bar above the panels.
+    for control in (*result["links"], *result["annotations"]["list"]):
+        del control["placement"]
     return result
 
 

@@ -16,6 +16,7 @@ class FakeGrafana:
     """``fail`` answers everything with that status; ``hang`` never answers; ``writes`` counts changes."""
 
     url: str = ""
+    role: str = "Editor"
     fail: int | None = None
     hang: bool = False
     writes: int = 0
@@ -44,6 +45,8 @@ class FakeGrafana:
         uid = path.rsplit("/", 1)[-1]
         if path == f"/folders/{uid}" and uid in self.folders:
             return web.json_response({"uid": uid, "title": self.folders[uid]})
+        if path == f"/folders/{uid}" and self.role != "Admin":
+            return web.json_response({"message": "Permissions needed: folders:read"}, status=403)
         if request.method == "GET" and uid in self.dashboards:
             return web.json_response(self.dashboards[uid])
         return web.json_response({"message": "Dashboard not found"}, status=404)

@@ -25,6 +25,10 @@ def test_the_dashboards_are_in_order() -> None:
     assert check() == []
 
 
+def test_links_and_annotation_switches_are_not_hidden_in_a_menu() -> None:
+    assert [name for name, board in BOARDS.items() if "inControlsMenu" in json.dumps(board)] == []
+
+
 def test_a_build_writes_boards_and_provisioning_and_keeps_the_users_edits(tmp_path: Path) -> None:
     """The seven boards are those that are checked in; a second build leaves an edited data source alone."""
     written = {path.name: path.read_bytes() for path in build(tmp_path) if path.suffix == ".json"}

@@ -21,9 +21,11 @@ async def push(settings: GrafanaConfig) -> list[str]:
     return await asyncio.to_thread(pusher.push, settings)
 
 
-async def test_a_push_creates_folder_and_dashboard(tmp_path: Path) -> None:
+@pytest.mark.parametrize("role", ["Editor", "Admin"])
+async def test_a_push_creates_folder_and_dashboard(tmp_path: Path, role: str) -> None:
     """The dashboard stands in its folder, and the line says where to look."""
     async with grafana() as fake:
+        fake.role = role
         lines = await push(config(fake, tmp_path))
         assert f"Region now: created, {fake.url}d/fivenines-region-now" in lines
         assert len(lines) == len(fake.dashboards) == 7
