@@ -41,7 +41,7 @@ ACTIONS = {
     "transaction": ("PutItem", "GetItem"),
     "control": ("DescribeTable",),
 }
-PARTITIONS = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}
+PARTITIONS = {"cn-": "aws-cn", "eusc-": "aws-eusc", "us-gov-": "aws-us-gov"}
 
 
 class TableFailed(Exception):

@@ -8,7 +8,7 @@ canary:
   hosts_per_zone: 1
   endpoints:                                         # change: every public name that customers use
     - {name: standard, host: dynamodb.eu-west-1.amazonaws.com, port: 443}
-    - {name: fips, host: dynamodb-fips.eu-west-1.amazonaws.com, port: 443}
+    - {name: dualstack, host: dynamodb.eu-west-1.api.aws, port: 443}
   table: canary                                      # change: a table for the canaries alone
   signing_region: eu-west-1                          # change
   access_key_id: AKIAEXAMPLE                         # change; or leave both out: docs/dynamodb/watch-dynamodb.md#keys

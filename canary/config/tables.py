@@ -11,8 +11,12 @@ from urllib.parse import urlsplit
 
 from canary.config import CanaryConfig, EndpointConfig
 
-# "Service endpoints" of the AWS General Reference: standard, FIPS, account-based, dual-stack and China's.
-_AWS_HOST = re.compile(r"(?:^|\.)(?:dynamodb|ddb)(?:-fips)?\.([a-z0-9-]+)\.(?:amazonaws\.com(?:\.cn)?|api\.aws)$")
+# "Service endpoints" of the AWS General Reference: standard, FIPS, account-based and dual-stack names, also
+# in China and the European Sovereign Cloud. Interface endpoints (PrivateLink) have "vpce" after the region.
+_AWS_HOST = re.compile(
+    r"(?:^|\.)(?:dynamodb|ddb)(?:-fips)?\.([a-z0-9-]+)\.(?:vpce\.)?"
+    r"(?:amazonaws\.(?:com|com\.cn|eu)|api\.aws|api\.amazonwebservices\.(?:com\.cn|eu))\.?$"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +83,7 @@ def tables(config: CanaryConfig) -> tuple[Table, ...]:
 
 
 def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings:
-    aws_match = re.search(_AWS_HOST, endpoint.host)
+    aws_match = _AWS_HOST.search(endpoint.host.lower())
     endpoint_region = endpoint.signing_region or (
         aws_match.group(1) if aws_match and _is_default(config, "signing_region") else None
     )

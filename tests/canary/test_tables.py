@@ -38,6 +38,12 @@ def test_what_an_endpoint_leaves_out_all_share() -> None:
         ("123456789012.ddb.us-east-1.amazonaws.com", "us-east-1"),
         ("dynamodb.cn-north-1.amazonaws.com.cn", "cn-north-1"),
         ("dynamodb.us-east-2.api.aws", "us-east-2"),
+        ("vpce-1a2b3c4d-5e6f.dynamodb.eu-west-1.vpce.amazonaws.com", "eu-west-1"),
+        ("vpce-1a2b3c4d-5e6f-us-east-1a.dynamodb.us-east-1.vpce.amazonaws.com", "us-east-1"),
+        ("dynamodb.eusc-de-east-1.amazonaws.eu", "eusc-de-east-1"),
+        ("dynamodb.cn-north-1.api.amazonwebservices.com.cn", "cn-north-1"),
+        ("DynamoDB.eu-west-1.amazonaws.com.", "eu-west-1"),
+        ("dynamodb.eu-west-1.amazonaws.com.example", "local"),
         ("alternator.example", "local"),
     ],
 )
