@@ -1,7 +1,7 @@
 """Read availability and latency objectives from OpenSLO v1 and v1alpha files (pure).
 
-Each ``kind: SLO`` document must have one target. The label ``fivenines/table`` names the table that it applies to;
-without the label it is the default for all tables. Anything that cannot be honoured as written is rejected with file,
+Each ``kind: SLO`` document must have one target. The annotation ``fivenines/table`` names the table that it applies
+to; without it the SLO is the default for all tables. Anything that cannot be honoured as written is rejected with file,
 line and remedy, because a silently altered objective is worse than none. Documents of other kinds (``Service``,
 ``AlertPolicy`` …) are skipped, as is an ``SLI`` that no SLO refers to.
 
@@ -18,8 +18,8 @@ from fivenines_core.io.quantities import parse_ratio
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_tree import parse_documents
 
-TABLE_LABEL = "fivenines/table"
-MEASURES_LABEL = "fivenines/measures"
+TABLE_KEY = "fivenines/table"
+MEASURES_KEY = "fivenines/measures"
 PERIODS = ("30d", "4w2d", "720h", "43200m", "1M", "30 Day", "1 Month")
 """Accepted budget periods. Budgets are for 30 days, and a calendar month is treated as the same."""
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
@@ -50,14 +50,16 @@ def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
     ]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     for slo in (document for kind, document in objects if kind == "SLO"):
-        table, ratio, limit = _table_label(slo), *_parse_objective(slo, indicators)
+        table, ratio, limit = _table_name(slo), *_parse_objective(slo, indicators)
         if table in (ratios if limit is None else slow):
             duplicate = "a default" if table is None else f"an objective of table {table}"
-            raise slo.error(f"there is {duplicate} already", f"keep one, or label this one {TABLE_LABEL}")
+            raise slo.error(f"there is {duplicate} already", f"keep one, or annotate this one with {TABLE_KEY}")
         if limit is None:
             ratios[table] = ratio
         elif table is None:
-            raise slo.error("a limit for all tables", f"label it {TABLE_LABEL}: each table has a limit of its own")
+            raise slo.error(
+                "a limit for all tables", f"annotate it with {TABLE_KEY}: each table has a limit of its own"
+            )
         else:
             slow[table] = SlowObjective(limit_ms=limit, objective=ratio)
     if objects and not ratios and not slow:
@@ -82,11 +84,19 @@ def _document_kind(document: Node) -> str:
     return kind.text()
 
 
-def _table_label(slo: Node) -> str | None:
-    label = slo.get("metadata", "labels", TABLE_LABEL)
-    if label and len(label.as_list()) != 1:
-        raise label.error(f"{len(label.as_list())} values of {TABLE_LABEL}", "write one SLO for each table")
-    return label.as_list()[0].text() if label else None
+def _annotation(slo: Node, key: str) -> Node | None:
+    """Return an annotation. A label of that name is accepted too, although OpenSLO allows no slash in a label."""
+    annotation, label = slo.get("metadata", "annotations", key), slo.get("metadata", "labels", key)
+    if annotation and label and _leaf_text(annotation) != _leaf_text(label):
+        raise label.error(f"the label {key} contradicts the annotation", "keep only the annotation")
+    return annotation or label
+
+
+def _table_name(slo: Node) -> str | None:
+    table = _annotation(slo, TABLE_KEY)
+    if table and len(table.as_list()) != 1:
+        raise table.error(f"{len(table.as_list())} values of {TABLE_KEY}", "write one SLO for each table")
+    return table.as_list()[0].text() if table else None
 
 
 def _leaf_text(*nodes: Node | None) -> str:
@@ -108,11 +118,11 @@ def _parse_objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, 
     indicator = _resolve_indicator(objective, indicators) or _resolve_indicator(spec, indicators)
     ratio = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
     target, limit = _target_ratio(objective), _latency_limit(objective, indicator, ratio)
-    name, label = slo.get("metadata", "name"), slo.get("metadata", "labels", MEASURES_LABEL)
+    name, measures = slo.get("metadata", "name"), _annotation(slo, MEASURES_KEY)
     speed = _SPEED.search(_leaf_text(name, spec.get("indicatorRef"), ratio))
-    if limit is None and speed and "availability" not in _leaf_text(name, label):
+    if limit is None and speed and "availability" not in _leaf_text(name, measures):
         raise slo.error(
-            f"'{speed[0]}' suggests an objective of speed", f"if not, label it {MEASURES_LABEL}: availability"
+            f"'{speed[0]}' suggests an objective of speed", f"if not, annotate it with {MEASURES_KEY}: availability"
         )
     return target, limit
 

@@ -177,10 +177,20 @@ def test_a_list_of_objects_and_the_older_version_are_read() -> None:
     [SLO.replace("-availability", "-latency"), of_bucket("count(*) where duration < 2").replace("-availability", "")],
 )
 def test_a_ratio_that_may_count_fast_answers_needs_a_label(text: str) -> None:
-    with pytest.raises(FileError, match="label it fivenines/measures: availability"):
+    with pytest.raises(FileError, match="annotate it with fivenines/measures: availability"):
         parse_objectives([("a.yaml", text)])
     labelled = text.replace("labels:\n", "labels:\n    fivenines/measures: availability\n")
     assert parse_objectives([("a.yaml", labelled)]).tables == {"orders": 0.99999}
+    assert parse_objectives([("a.yaml", labelled.replace("labels:", "annotations:"))]).tables == {"orders": 0.99999}
+
+
+def test_an_annotation_names_the_table_and_a_label_must_agree() -> None:
+    found = parse_objectives([("a.yaml", SLO.replace("labels:", "annotations:"))])
+    assert (found.tables, found.default) == ({"orders": 0.99999}, None)
+    both = SLO.replace("  labels:", "  annotations: {fivenines/table: TABLE}\n  labels:")
+    assert parse_objectives([("a.yaml", both.replace("TABLE", "orders"))]) == found
+    with pytest.raises(FileError, match="contradicts the annotation"):
+        parse_objectives([("a.yaml", both.replace("TABLE", "carts"))])
 
 
 def test_all_requests_of_a_histogram_are_no_limit() -> None:
