@@ -141,7 +141,7 @@ def _check_time(value: float, at: float, late_seconds: float) -> None:
 
 
 def _attempt_event(event: _RawEvent) -> SdkEvent:
-    outcome, reason = outcome_of(event.HttpStatusCode, event.AwsException or event.AWSException, event.SdkException)
+    outcome, reason = _outcome(event.HttpStatusCode, event.AWSException or event.AwsException, event.SdkException)
     return SdkEvent(
         client_id=event.ClientId,
         level=Level.ATTEMPT,
@@ -159,8 +159,8 @@ def _attempt_event(event: _RawEvent) -> SdkEvent:
 
 
 def _call_event(event: _RawEvent) -> SdkEvent:
-    code = event.FinalAwsException or event.FinalAWSException
-    outcome, reason = outcome_of(event.FinalHttpStatusCode, code, event.FinalSdkException)
+    code = event.FinalAWSException or event.FinalAwsException
+    outcome, reason = _outcome(event.FinalHttpStatusCode, code, event.FinalSdkException)
     return SdkEvent(
         client_id=event.ClientId,
         level=Level.CALL,
@@ -173,6 +173,13 @@ def _call_event(event: _RawEvent) -> SdkEvent:
         latency_ms=_valid_latency(event.Latency),
         status=event.FinalHttpStatusCode,
     )
+
+
+def _outcome(status: int | None, code: str | None, exception: str | None) -> tuple[Outcome, str]:
+    """Classify an event. The PHP SDK reports a request without a response as a service error with an empty code."""
+    if code == "" and not status and not exception:
+        return Outcome.UNREACHABLE, "no_response"
+    return outcome_of(status, code, exception)
 
 
 def _valid_latency(value: float | None) -> float | None:

@@ -131,3 +131,11 @@ def test_what_does_not_count_has_a_reason(datagram: bytes, reason: IgnoreReason)
     with pytest.raises(IgnoredError) as caught:
         read(datagram)
     assert caught.value.reason is reason
+
+
+def test_a_php_request_without_a_response_is_a_failure() -> None:
+    attempt = read(event(HttpStatusCode=None, AwsException=""))
+    call = read(event(Type="ApiCall", HttpStatusCode=None, FinalAwsException=""))
+    assert attempt.outcome is call.outcome is Outcome.UNREACHABLE
+    assert read(event(AwsException="")).outcome is Outcome.SUCCESS
+    assert read(event(Type="ApiCall", HttpStatusCode=None)).outcome is Outcome.CUSTOMER_FAULT
