@@ -7,12 +7,12 @@ import os
 import uuid
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
 import pyarrow as pa
 from pyarrow import fs
 
 from collector.history.manifest import HistoryUnavailable
+from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, sync_folder
 
 
@@ -99,10 +99,5 @@ def open_store(address: str, *, endpoint_url: str | None = None, region: str | N
             raise ValueError(f"{address}: a history is in s3://BUCKET/PREFIX, file:///PATH or a path")
         root = str(Path(address.removeprefix("file://")).expanduser().absolute())
         return HistoryStore(fs.LocalFileSystem(), root, is_local=True, address=root)
-    options: dict[str, Any] = {"region": region} if region else {}
-    if endpoint_url:
-        parts = urlsplit(endpoint_url)
-        options |= {"scheme": parts.scheme, "endpoint_override": parts.netloc}
-        options |= {} if region else {"region": "us-east-1"}
-    filesystem = fs.S3FileSystem(**options, connect_timeout=5, request_timeout=30)
+    filesystem = connect_to_bucket(address, endpoint_url, region or ("us-east-1" if endpoint_url else None))
     return HistoryStore(filesystem, address.removeprefix("s3://"), is_local=False, address=address)
