@@ -25,7 +25,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from collector.ledger.file import LedgerError
-from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.io.durable_files import make_folder, sync_data, sync_folder
 from fivenines_core.wire.column_batch import MAX_HEADER_BYTES, PREFIX, Told, decode_header
 
 MAGIC = b"5NL1"
@@ -127,7 +127,7 @@ class CounterLog:
             record = RECORD.pack(MAGIC, _checksum(frame, segment.size), len(frame), segment.size)
             _write_all(self._file, record)
             _write_all(self._file, frame)
-        os.fdatasync(self._file)
+        sync_data(self._file)
         for frame in frames:
             _index_entry(segment, frame, offset + RECORD.size)
             offset += RECORD.size + len(frame)

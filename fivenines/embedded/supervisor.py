@@ -75,7 +75,8 @@ class Supervisor:
         child = self.children[name]
         if self._stopping or child.running or child.holders:
             return
-        arguments = ["-m", "fivenines.embedded.part", child.spec.kind, "--config", str(self._config_file)]
+        # -P: a collector.py or canary.py in the current folder must not replace our package.
+        arguments = ["-P", "-m", "fivenines.embedded.part", child.spec.kind, "--config", str(self._config_file)]
         arguments += ["--parent-pipe", str(self._pipe_read)]
         if child.spec.zone:
             arguments += ["--zone", child.spec.zone]

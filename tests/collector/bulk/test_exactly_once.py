@@ -115,7 +115,7 @@ class World:
         places = {"success": {0: 7}}
         body = counts(HOSTS[0], self.sequence[HOSTS[0]], NOW, places)
         self.send(names(HOSTS[0], range(SERIES)))
-        full = patch("collector.bulk.log.os.fdatasync", side_effect=OSError(28, "disk full"))
+        full = patch("collector.bulk.log.sync_data", side_effect=OSError(28, "disk full"))
         with full, pytest.raises(OSError, match="full"):
             self.store.apply([body], at=NOW)
         self.store.recover()

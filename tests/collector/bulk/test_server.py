@@ -220,7 +220,7 @@ async def test_a_full_disk_is_told_and_nothing_of_it_counts(client: Client) -> N
     """503 while the disk is full, with a metric; the same batch is taken afterwards, once."""
     await post(client, names(HOST, range(4)))
     body = counts(HOST, 1, now(), {"success": {0: 5}})
-    with patch("collector.bulk.log.os.fdatasync", side_effect=OSError(28, "no space")):
+    with patch("collector.bulk.log.sync_data", side_effect=OSError(28, "no space")):
         for _ in range(2):
             status, told = await post(client, body)
             assert (status, told["error"]) == (503, "storage_unavailable")
