@@ -9,6 +9,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
+from collector.config.scrape_access import ScrapeAccess
 from collector.config.selector import parse_matchers, parse_selector
 
 
@@ -57,6 +58,7 @@ class ScrapeTarget(BaseModel):
         description="The kind of server: router or node for the bundled demo database, or server for your own service."
     )
     url: str
+    access: ScrapeAccess | None = Field(None, description="The login, headers and TLS settings, if any are needed.")
 
 
 class ScrapeShare(BaseModel):

@@ -1,13 +1,23 @@
 """Fetch a scrape target's response over HTTP, and classify failures by a short code (shell)."""
 
 import json
+import ssl
+from base64 import b64encode
+from collections.abc import Mapping
 
 import aiohttp
+from yarl import URL
 
+from collector.config.scrape_access import ScrapeAccess
 from collector.customers.payloads import RequestRejectedError, inflate
 from collector.scrape.server import ScrapedServer
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.secret_file import read_secret, read_token
 
 RESPONSE_BYTES_MAX = 8 * 1024 * 1024
+REDIRECTS_MAX = 10
+_REDIRECTS = (301, 302, 303, 307, 308)
+_LOGIN_HINT = "the login is missing or refused; set token_file, or username and password_file, and tenant if needed"
 
 
 class ScrapeError(Exception):
@@ -20,12 +30,15 @@ class ScrapeError(Exception):
 
 async def fetch(server: ScrapedServer, session: aiohttp.ClientSession) -> tuple[str, str]:
     """Return the response's text and its Date header. Raises :class:`ScrapeError`."""
+    return await fetch_url(server.url, server.headers, server.target.access, session)
+
+
+async def fetch_url(
+    url: str, headers: Mapping[str, str], access: ScrapeAccess | None, session: aiohttp.ClientSession
+) -> tuple[str, str]:
+    """Like :func:`fetch`, for any URL."""
     try:
-        async with session.get(server.url, headers=server.headers, allow_redirects=False) as response:
-            text = inflate(await _read_body(response), response.headers.get("Content-Encoding", "identity"))
-            if response.status != 200:
-                raise ScrapeError(f"http_{response.status}", _prometheus_error(text))
-            return text.decode("utf-8", "replace"), response.headers.get("Date", "")
+        return await _follow_redirects(URL(url), headers, access or ScrapeAccess(), session)
     except TimeoutError as error:
         raise ScrapeError("timeout") from error
     except aiohttp.ClientSSLError as error:
@@ -36,6 +49,59 @@ async def fetch(server: ScrapedServer, session: aiohttp.ClientSession) -> tuple[
         raise ScrapeError("connection_lost", str(error)) from error
     except RequestRejectedError as error:
         raise ScrapeError("not_metrics", str(error)) from error
+
+
+async def _follow_redirects(
+    first: URL, headers: Mapping[str, str], access: ScrapeAccess, session: aiohttp.ClientSession
+) -> tuple[str, str]:
+    """Fetch a URL. The login, the user's headers and the client certificate go only to the configured server."""
+    url, is_own = first, True
+    for _ in range(REDIRECTS_MAX + 1):
+        login, tls = _credentials(access if is_own else ScrapeAccess(ca_file=access.ca_file), url)
+        async with session.get(str(url), headers={**headers, **login}, ssl=tls, allow_redirects=False) as response:
+            if response.status in _REDIRECTS and "Location" in response.headers:
+                url = _redirect_target(url, response.headers["Location"])
+                is_own = is_own and is_same_server(first, url)
+                continue
+            text = inflate(await _read_body(response), response.headers.get("Content-Encoding", "identity"))
+            if response.status == 200:
+                return text.decode("utf-8", "replace"), response.headers.get("Date", "")
+            detail = _prometheus_error(text)
+            if response.status in (401, 403) and not detail:
+                detail = _LOGIN_HINT if is_own else f"redirected to {url.origin()}, which gets no login; use that URL"
+            raise ScrapeError(f"http_{response.status}", detail)
+    raise ScrapeError("bad_redirect", f"more than {REDIRECTS_MAX} redirects")
+
+
+def is_same_server(first: URL, later: URL) -> bool:
+    """Return True if both URLs have one origin, or if the later only moves to HTTPS on the default ports."""
+    ends = (first.scheme, first.port), (later.scheme, later.port)
+    return first.host == later.host and (ends[0] == ends[1] or ends == (("http", 80), ("https", 443)))
+
+
+def _redirect_target(url: URL, location: str) -> URL:
+    try:
+        target = url.join(URL(location))
+    except ValueError as error:
+        raise ScrapeError("bad_redirect", "the Location header is not a URL") from error
+    if target.scheme not in ("http", "https") or not target.host:
+        raise ScrapeError("bad_redirect", "the Location header is not an http:// or https:// URL")
+    return target.with_user(None)
+
+
+def _credentials(access: ScrapeAccess, url: URL) -> tuple[dict[str, str], ssl.SSLContext | bool]:
+    """Return the headers and the TLS context, from the files' current contents."""
+    headers = access.headers | ({"X-Scope-OrgID": access.tenant} if access.tenant else {})
+    files = (access.ca_file, access.certificate_file, access.key_file)
+    try:
+        if token := read_token(access.token_file) if access.token_file else access.token:
+            headers["Authorization"] = f"Bearer {token}"
+        if access.username is not None:
+            password = read_secret(access.password_file) if access.password_file else access.password
+            headers["Authorization"] = f"Basic {b64encode(f'{access.username}:{password}'.encode()).decode()}"
+        return headers, client_tls(*files) if url.scheme == "https" and any(files) else True
+    except (OSError, ValueError) as error:
+        raise ScrapeError("unusable_file", str(error)) from error
 
 
 async def _read_body(response: aiohttp.ClientResponse) -> bytes:

@@ -82,8 +82,11 @@ class Scraper:
             return
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
         connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=60)
+        cookies = aiohttp.DummyCookieJar()  # a load balancer's cookie would always lead to the same replica
         async with (
-            self._session_factory(timeout=timeout, connector=connector, auto_decompress=False) as session,
+            self._session_factory(
+                timeout=timeout, connector=connector, cookie_jar=cookies, auto_decompress=False
+            ) as session,
             asyncio.TaskGroup() as group,
         ):
             for i, server in enumerate(self._servers):

@@ -11,6 +11,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config.names import host_and_port
 from collector.config.scrape import CountedRequests
+from collector.config.scrape_access import ScrapeAccess
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines_core.model.masking import path_fingerprint, without_secrets
 
@@ -24,7 +25,7 @@ def _server_url(value: Any) -> str:
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
         raise ValueError(f"{value} cannot be scraped; write an address such as http://10.0.1.5:9090")
     if parts.username or parts.password:
-        raise ValueError("no user name and no password in an address")
+        raise ValueError("no user name and no password in an address; write username and password_file beside it")
     return url
 
 
@@ -40,7 +41,7 @@ _MetricsUrls = Annotated[
 ]
 
 
-class Counters(CountedRequests):
+class Counters(ScrapeAccess, CountedRequests):
     """The request counters that a service's own servers expose, and where to read them."""
 
     scrape: Annotated[
@@ -83,12 +84,14 @@ def counter_settings(
     ``zone_of`` maps addresses to zones. ``probed_paths`` are the URL paths that the service's checks request.
     """
     urls_by_zone = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
+    access = counters.model_dump(include=set(ScrapeAccess.model_fields), exclude_defaults=True)
     targets = [
         {
             "name": _target_name(service, url),
             "zone": zone or _zone_of_server(url, zone_of),
             "role": "server",
             "url": url,
+            "access": access or None,
         }
         for zone, urls in urls_by_zone.items()
         for url in urls
