@@ -1,1 +1,1 @@
-"""Benchmarks: each against an alternative in the same run, as a ratio; absolute figures of shared machines mean little."""
+"""Benchmarks. Their figures and methods are in ``docs/reference/performance.md``."""

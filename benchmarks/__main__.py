@@ -6,18 +6,13 @@ from collections.abc import Callable
 from benchmarks import (
     bulk_counters,
     canary_cost,
-    canary_probe,
     collectors_killed,
-    confirm_burst,
     console,
     dead_service,
     false_pages,
     joined_canary,
     judgement_step,
-    ledger_history,
-    localization,
     noise,
-    operating_curve,
     page_delay,
     remote_write,
     report_tables,
@@ -27,24 +22,18 @@ from benchmarks import (
     trends,
     watching,
     weekly_report,
-    wire_decode,
 )
 from benchmarks.figures import Result
 from benchmarks.locations import live as locations
 
 BENCHMARKS: dict[str, Callable[[], Result]] = {
-    "bulk_counters": bulk_counters.run,
-    "wire-decode": wire_decode.run,
+    "bulk-counters": bulk_counters.run,
     "judgement-step": judgement_step.run,
-    "canary-probe": canary_probe.run,
     "canary-cost": canary_cost.run,
     "joined-canary": joined_canary.run,
-    "collectors_killed": collectors_killed.run,
-    "dead_service": dead_service.run,
-    "confirm-burst": confirm_burst.run,
+    "collectors-killed": collectors_killed.run,
+    "dead-service": dead_service.run,
     "console": console.run,
-    "ledger_history": ledger_history.run,
-    "localization": localization.run,
     "locations": locations.run,
     "store": store_requests.run,
     "table-engine": table_engine.run,
@@ -53,7 +42,6 @@ BENCHMARKS: dict[str, Callable[[], Result]] = {
     "false-pages": false_pages.run,
     "page-delay": page_delay.run,
     "noise": noise.run,
-    "operating-curve": operating_curve.run,
     "time-to-page": time_to_page.run,
     "trends": trends.run,
     "watching": watching.run,
@@ -63,6 +51,7 @@ BENCHMARKS: dict[str, Callable[[], Result]] = {
 
 def main(names: list[str]) -> int:
     """Exit status 2 for an unknown name."""
+    names = [name.replace("_", "-") for name in names]
     unknown = [name for name in names if name not in BENCHMARKS]
     if unknown:
         print(f"no benchmark {', '.join(unknown)}; there is: {', '.join(BENCHMARKS)}", file=sys.stderr)

@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.proof(ci=True), pytest.mark.end_to_end, pytest.mark.pe
 
 @pytest.mark.parametrize("over", ["http", "jetstream"])
 async def test_under_load_and_kill_9_every_observation_is_in_one_ledger_once(over: str, tmp_path: Path) -> None:
-    """Most of a minute here; ``make bench NAME=collectors_killed`` has the five minutes."""
+    """Most of a minute here; ``make bench NAME=collectors-killed`` has the five minutes."""
     found = await killed(tmp_path, seconds=45, every_seconds=4, rate=2000, over=over)
     assert sum(found.kills.values()) >= 4
     assert found.sent > 10_000

@@ -63,20 +63,12 @@ class Case:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Setting:
-    """One row of the table: so many faults, failing so often, seen through so many failing samples."""
+    """The number of faults, their failure ratio, and the number of failed probes that reveal them."""
 
     faults: int
     share: float
     samples: int
 
-
-SETTINGS: tuple[Setting, ...] = (
-    *(Setting(faults=1, share=1.0, samples=m) for m in (3, 5, 10)),
-    *(Setting(faults=1, share=0.3, samples=m) for m in (3, 5, 10)),
-    *(Setting(faults=1, share=0.05, samples=m) for m in (3, 5, 10, 30)),
-    *(Setting(faults=2, share=1.0, samples=m) for m in (10, 30)),
-    *(Setting(faults=2, share=0.3, samples=m) for m in (10, 30, 100)),
-)
 
 EXCLUSIVE_AT_LEAST = 3
 """Of two faults each has failed so many probes that the other has not: else nobody could tell that there are two."""
