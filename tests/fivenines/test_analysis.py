@@ -317,7 +317,8 @@ def test_the_examples_of_the_guide_run(site: Path, monkeypatch: pytest.MonkeyPat
     monkeypatch.chdir(site)
     exec(guide.split("```python\n")[1].split("```")[0], names)
     assert list(names["totals"]["service"]) == sorted(SERVICES)
-    assert all(f"`{column}`" in guide for column in (*names["intervals"], *names["data"].incidents()))
+    reference = (Path(__file__).parents[2] / "docs" / "reference" / "trends.md").read_text(encoding="utf-8")
+    assert all(f"`{column}`" in reference for column in (*names["intervals"], *names["data"].incidents()))
 
 
 def test_the_command_fits_a_terminal_and_says_what_it_lacks(site: Path) -> None:

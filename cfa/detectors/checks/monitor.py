@@ -3,7 +3,7 @@
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. Downtime is counted
 from evidence, between the starts of failed probes, and never from the mere passing of time. Only a good result, an
 operator or the removal of a check ends an alert, unless its failures are retracted. If the failing address has left
-DNS, good results at the check's other addresses count. ``docs/guide/alerts.md`` has the rules.
+DNS, good results at the check's other addresses count. ``docs/reference/alerts.md`` has the rules.
 """
 
 from collections.abc import Callable, Collection, Mapping
