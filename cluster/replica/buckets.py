@@ -9,6 +9,8 @@ from dataclasses import dataclass
 
 WRITE_UNIT_BYTES = 1024
 READ_UNIT_BYTES = 4096
+RESERVE_SECONDS = 8.0
+"""With the bucket's own second, enough for the largest transaction: 4 MB at double units."""
 
 
 @dataclass(slots=True)
@@ -34,6 +36,34 @@ class Bucket:
         """What an admitted request has cost."""
         if self.level is not None:
             self.level -= units
+
+
+@dataclass(slots=True)
+class ReserveBucket:
+    """A bucket of one second, and a reserve of ``RESERVE_SECONDS`` for short bursts. Both start full.
+
+    The reserve gains what overflows the bucket, and shrinks twice as fast while the bucket is refilling. So a mostly idle
+    partition absorbs a burst. One large bucket would also hide a slight, lasting overload, and delay the split that it needs.
+    """
+
+    rate: float
+    level: float = 0.0
+    reserve: float = 0.0
+    at: float | None = None
+
+    def admits(self, at: float) -> bool:
+        """Whether a request may begin now."""
+        gained = math.inf if self.at is None else (at - self.at) * self.rate
+        refill = min(gained, self.rate - self.level)
+        self.reserve = min(RESERVE_SECONDS * self.rate, max(0.0, self.reserve - 2 * refill) + gained - refill)
+        self.level, self.at = self.level + refill, at
+        return self.level + self.reserve > 0
+
+    def take(self, units: float) -> None:
+        """Charge an admitted request: first to the bucket, then to the reserve, and the rest as debt."""
+        from_reserve = min(self.reserve, max(0.0, units - self.level))
+        self.reserve -= from_reserve
+        self.level -= units - from_reserve
 
 
 def write_units(size_bytes: int) -> float:

@@ -1,6 +1,6 @@
 """How the partitions on a storage node share its capacity (pure).
 
-A partition never exceeds its ceiling. Up to its allocation it is always served. Between the two it bursts, which needs
+Only a short burst exceeds a partition's ceiling. Up to its allocation it is always served. Beyond that it needs
 tokens of the node. So busy neighbours cannot take a partition's allocation.
 """
 
@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection
 from cluster.config import AdmissionConfig
 from cluster.contract.store import Table
 from cluster.control import catalogue
-from cluster.replica.buckets import Bucket
+from cluster.replica.buckets import Bucket, ReserveBucket
 from cluster.transactions import records
 
 ON_DEMAND_PART = 0.1
@@ -25,7 +25,7 @@ class PartitionBuckets:
     """The reads or writes of one replica. ``allocation`` gives its current units a second; None: the whole ceiling."""
 
     def __init__(self, ceiling: float, allocation: Callable[[], float] | None, node: Bucket) -> None:
-        self._ceiling, self._allocated = Bucket(ceiling), Bucket(ceiling)
+        self._ceiling, self._allocated = ReserveBucket(ceiling), Bucket(ceiling)
         self._allocation, self._node = allocation, node
         self._bursts = True
 

@@ -141,7 +141,7 @@ async def test_muted_metrics(region, http):
 
 async def test_throttling(make_region, http):
     """A partition asked for more than its units refuses the rest as throttled, and recovers."""
-    region = make_region(tables=(TableConfig(name="canary", partitions=1, write_units_per_partition=20),))
+    region = make_region(tables=(TableConfig(name="canary", partitions=1, write_units_per_partition=2),))
     await region.start()
     answers = await asyncio.gather(*(region.put(str(n), "x") for n in range(60)), return_exceptions=True)
     refused = [a for a in answers if isinstance(a, StoreError)]

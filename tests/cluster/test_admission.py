@@ -12,6 +12,7 @@ from cluster.config import AdmissionConfig, ClusterConfig
 from cluster.contract.admission import Cause, Limit
 from cluster.contract.messages import Grant, WantTokens
 from cluster.contract.store import KeyAttribute, Partition, Table, TableOptions
+from cluster.replica.buckets import ReserveBucket
 from cluster.replica.node_capacity import NodeCapacity
 
 TABLE = Table(
@@ -139,9 +140,49 @@ def test_partitions_burst_only_while_their_node_has_room(node_units, expected):
     node = NodeCapacity(AdmissionConfig(node_write_units=node_units), ["canary"])
     tables = (replace(TABLE, name="canary"), TABLE, replace(TABLE, write_units=30))
     partitions, admitted = [node.buckets(lambda t=table: t, writes=True) for table in tables], [0, 0, 0]
-    for step in range(6000):
+    for step in range(16_000):
         for number, partition in enumerate(partitions):
             if partition.admits(step / 2000):
                 partition.take(1)
-                admitted[number] += step >= 4000
+                admitted[number] += step >= 14_000
     assert admitted == pytest.approx(expected, abs=1)
+
+
+def admitted_times(bucket, start, seconds, units):
+    """Offer 100 requests a second. Returns the times of those that are admitted, and of the others."""
+    admitted, throttled = [], []
+    for step in range(seconds * 100):
+        at = start + step / 100
+        if bucket.admits(at):
+            bucket.take(units)
+            admitted.append(at)
+        else:
+            throttled.append(at)
+    return admitted, throttled
+
+
+def test_an_idle_partition_serves_small_writes_after_the_largest_transaction():
+    partition = NodeCapacity(AdmissionConfig(), []).buckets(lambda: TABLE, writes=True)
+    assert partition.admits(0.0)
+    partition.take(2 * 4096)
+    assert admitted_times(partition, 0.0, 3, units=1)[1] == []
+
+
+@pytest.mark.parametrize("units", [12, 20, 400])
+def test_the_reserve_leaves_the_sustained_rate_and_does_not_hide_an_overload(units):
+    bucket = ReserveBucket(1000)
+    admitted, throttled = admitted_times(bucket, 0.0, 30, units)
+    assert throttled[0] < 5.1
+    assert units * sum(at >= 10 for at in admitted) == pytest.approx(20_000, abs=units)
+
+
+@pytest.mark.parametrize(("units", "seconds", "burst"), [(1, 20, 9000), (9, 20, 1000), (1, 0, 0)])
+def test_the_reserve_returns_only_while_a_partition_is_mostly_idle(units, seconds, burst):
+    bucket = ReserveBucket(1000)
+    admitted_times(bucket, 0.0, 10, units=50)
+    admitted_times(bucket, 10.0, seconds, units)
+    taken = 0
+    while bucket.admits(10.0 + seconds):
+        bucket.take(10)
+        taken += 10
+    assert taken == pytest.approx(burst, abs=50)

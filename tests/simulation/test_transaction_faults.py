@@ -166,12 +166,12 @@ async def test_a_read_starts_again_when_an_item_came_and_went(s):
 
 @scene
 async def test_a_throttled_partition_cancels_the_transaction(s):
-    """Two items of 300 KB take 1,200 of a partition's 1,000 write units."""
+    """Each transaction on two items of 300 KB takes 1,200 of an idle partition's 9,000 write units."""
     t = Transfer(s, None)
     await t.open()
-    await t.router.transact_write(
-        [await build_balance_update(t.router, n, 0, "x" * 307_200) for n in (2, 4)], "large", b""
-    )
+    for number, entry in enumerate(["x" * 307_200, *"1234567"]):
+        updates = [await build_balance_update(t.router, n, 0, entry) for n in (2, 4)]
+        await t.router.transact_write(updates, f"large-{number}", b"")
     with pytest.raises(TransactionCancelled) as raised:
         await t.again()
     assert raised.value.reasons == [THROTTLED, NO_REASON]

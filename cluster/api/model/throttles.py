@@ -11,6 +11,10 @@ _INDEX = (
     "The level of configured provisioned throughput for one or more global secondary indexes of the table was exceeded. "
     "Consider increasing your provisioning level for the under-provisioned global secondary indexes with the UpdateTable API."
 )
+_KEY_RANGE = (
+    "Throughput exceeds the current capacity of your table or index. "
+    "Retry with backoff, and spread the requests over more partition keys."
+)
 
 
 def throttle_error(throttle: Throttled, table_arn: str) -> ApiError:
@@ -22,4 +26,6 @@ def throttle_error(throttle: Throttled, table_arn: str) -> ApiError:
     extra = {"ThrottlingReasons": reasons}
     if throttle.cause is Cause.ACCOUNT:
         return ApiError("RequestLimitExceeded", extra=extra)
+    if throttle.cause is Cause.KEY_RANGE:
+        return ApiError("ProvisionedThroughputExceededException", _KEY_RANGE, extra=extra)
     return ApiError("ProvisionedThroughputExceededException", _INDEX if throttle.index else "", extra=extra)
