@@ -6,6 +6,7 @@ from typing import Any
 
 from cluster.api.model import table_settings
 from cluster.api.model.call import Call
+from cluster.api.model.errors import ApiError
 from cluster.api.model.shapes import EXPRESSION_FIELDS, Shape
 from cluster.api.operations import batches, items, ranges, resources, tables, time_to_live, transactions
 
@@ -124,6 +125,30 @@ OPERATIONS: dict[str, Operation] = {
     "DescribeEndpoints": Operation(tables.describe_endpoints, {}, "control", "read"),
     "DescribeLimits": Operation(tables.describe_limits, {}, "control", "read"),
 }
+
+_UNSUPPORTED = """
+BatchExecuteStatement CancelBulkOperation CreateBackup CreateGlobalTable DeleteBackup DeleteResourcePolicy DescribeBackup
+DescribeBulkOperation DescribeContributorInsights DescribeExport DescribeGlobalTable DescribeGlobalTableSettings
+DescribeImport DescribeTableReplicaAutoScaling DisableKinesisStreamingDestination EnableKinesisStreamingDestination
+ExecuteStatement ExecuteTransaction ExportTableToPointInTime ImportTable ListBackups ListBulkOperations
+ListContributorInsights ListExports ListGlobalTables ListImports PutResourcePolicy RestoreTableFromBackup
+RestoreTableToPointInTime SearchVectors StartBulkPutItems UpdateContinuousBackups UpdateContributorInsights
+UpdateGlobalTable UpdateGlobalTableSettings UpdateKinesisStreamingDestination UpdateTableReplicaAutoScaling
+"""
+_UNSUPPORTED_TARGETS = frozenset(
+    [TARGET_PREFIX + name for name in _UNSUPPORTED.split()]
+    + [
+        f"DynamoDBStreams_20120810.{name}"
+        for name in ("DescribeStream", "GetRecords", "GetShardIterator", "ListStreams")
+    ]
+)
+"""DynamoDB's other operations. Source: botocore's service-2.json of dynamodb and dynamodbstreams."""
+
+
+def unknown_operation(target: str) -> ApiError:
+    """The error for an ``X-Amz-Target`` that is not served. It has a message only if DynamoDB has the operation."""
+    message = f"This store does not support DynamoDB's {target.partition('.')[2]} operation."
+    return ApiError("UnknownOperationException", message if target in _UNSUPPORTED_TARGETS else "")
 
 
 def operation_name(target: str) -> str:

@@ -16,7 +16,7 @@ from prometheus_client import generate_latest
 from prometheus_client.exposition import CONTENT_TYPE_LATEST
 
 from cluster.api import compression, cors, query_signature
-from cluster.api.catalogue import OPERATIONS, SMALL_BODY_BYTES, Operation, operation_name
+from cluster.api.catalogue import OPERATIONS, SMALL_BODY_BYTES, Operation, operation_name, unknown_operation
 from cluster.api.connection import Request, Response
 from cluster.api.deadlines import Deadlines
 from cluster.api.expressions import legacy
@@ -242,7 +242,7 @@ class Front:
         if type(parameters) is not dict:
             raise Unreadable("")
         if operation is None:
-            raise ApiError("UnknownOperationException")
+            raise unknown_operation(request.headers.get("x-amz-target", ""))
         if not coding:
             self._authenticate(request)
         check_shape(parameters, operation.shape)

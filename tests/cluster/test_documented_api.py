@@ -332,11 +332,11 @@ def test_deep_expressions_are_evaluated(table, absent):
     """Both fill most of their 4 KB or 300 operators with nesting."""
     table.update_item(
         Key=absent,
-        UpdateExpression="SET l = " + "list_append(" * 250 + ":l" + ",:l)" * 250,
+        UpdateExpression="SET l = " + "if_not_exists(l," * 230 + ":l" + ")" * 230,
         ConditionExpression="NOT (" * 299 + "l = :l" + ")" * 299,
         ExpressionAttributeValues={":l": [1]},
     )
-    assert read(table, absent)["l"] == [1] * 251
+    assert read(table, absent)["l"] == [1]
 
 
 @pytest.mark.parametrize("foreign", [ARN.replace("local", "eu-west-1"), ARN.replace("01:", "02:")])

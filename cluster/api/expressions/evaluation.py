@@ -47,9 +47,9 @@ def _updated(request: WriteRequest, table: Table, old: Item | None) -> WriteResu
         return WriteResult(old=old, new=before)
     scope = binding.scope_of(parameters)
     update: Update = binding.parse(binding.UPDATE, text, limited=False).tree
-    new = update.apply(before, scope)
     if old is None and update.only_removes:  # "Nothing happens" (API reference, AttributeValueUpdate)
         return WriteResult(old=None, new=None)
+    new = update.apply(before, scope)
     touched = dict.fromkeys(str(steps[0]) for steps in update.paths(scope))
     for name in touched:
         check_depth(new.get(name, {}))

@@ -45,11 +45,15 @@ def index_query_of(condition: Condition, scope: Scope, table: Table, index: Inde
     by_name = _by_name(condition, scope)
     values = {key.name: _take_equal(by_name, scope, key) for key in index.hash_keys}
     if problem := index_key_problem(index, values):
-        raise Invalid(problem)
-    prefix, used = collection_prefix(index, values), index.range_keys[: len(by_name)]
-    if set(by_name) != {key.name for key in used}:
+        raise problem
+    names = [key.name for key in index.range_keys]
+    if not by_name.keys() <= set(names):
         raise Invalid(_UNSUPPORTED)
+    prefix = collection_prefix(index, values)
+    used = index.range_keys[: max((names.index(name) + 1 for name in by_name), default=0)]
     for key in used[:-1]:
+        if key.name not in by_name or _operation(by_name[key.name], scope, key)[0] != "=":
+            raise Invalid(f"{_UNSUPPORTED}: {key.name} needs an equality, because {used[-1].name} has a condition")
         prefix += encoded(key, _take_equal(by_name, scope, key))
     lower, upper = prefix, _above(prefix)
     for key in used[-1:]:

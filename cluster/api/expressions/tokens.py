@@ -36,7 +36,7 @@ class Token:
 
 
 _TOKEN = re.compile(
-    r"\s*(?:(?P<NAME>[A-Za-z_][A-Za-z0-9_]*)|(?P<NAME_REFERENCE>\#[A-Za-z0-9_]+)"
+    r"\s*(?:(?P<NAME>[A-Za-z][A-Za-z0-9_]*)|(?P<NAME_REFERENCE>\#[A-Za-z0-9_]+)"
     r"|(?P<VALUE_REFERENCE>:[A-Za-z0-9_]+)|(?P<INDEX>[0-9]+)|(?P<SIGN><>|<=|>=|[=<>+\-(),.\[\]]))"
 )
 _BLANK = re.compile(r"\s*\Z")

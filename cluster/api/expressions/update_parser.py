@@ -5,6 +5,8 @@
     update  := (SET path = term, … | REMOVE path, … | ADD path :value, … | DELETE path :value, …)+
     term    := operand (('+' | '-') operand)?
     operand := path | :value | if_not_exists '(' path, operand ')' | list_append '(' operand, operand ')' | '(' term ')'
+
+An operand of list_append cannot be another list_append.
 """
 
 from cluster.api.expressions.parser import Parser
@@ -99,6 +101,8 @@ class UpdateParser(Parser):
         self.shallower()
         self.expect(")")
         if name == "list_append":
+            if isinstance(first, ListAppend) or isinstance(second, ListAppend):
+                raise self.wrong(f"The function is not allowed to be used this way in an expression; function: {name}")
             return ListAppend(first, second)
         if not isinstance(first, PathTerm):
             raise self.wrong("Operator or function requires a document path; operator or function: if_not_exists")

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cluster.api.model import numbers
-from cluster.api.model.errors import Invalid, Unreadable
+from cluster.api.model.errors import EmptyKey, Invalid, Unreadable
 from cluster.contract.store import Index, Item, ItemKey, KeyAttribute, Table
 
 MAX_DEPTH = 32
@@ -108,11 +108,11 @@ def _check_list(value: Any, depth: int) -> list[Any]:
     return value  # type: ignore[no-any-return]  # _list has seen to it
 
 
-def _set_of(kind: str, check: Callable[[Any, int], str]) -> Callable[[Any, int], list[str]]:
+def _set_of(check: Callable[[Any, int], str], if_empty: str) -> Callable[[Any, int], list[str]]:
     def check_set(value: Any, depth: int) -> list[str]:
         members = [check(member, depth) for member in _list(value)]
         if not members:
-            raise Invalid(f"{_INVALID}An {kind} set  may not be empty")
+            raise Invalid(_INVALID + if_empty)
         if len(set(members)) != len(members):
             shown = ", ".join(members)[:200]
             raise Invalid(f"{_INVALID}Input collection [{shown}] contains duplicates.")
@@ -128,9 +128,9 @@ _CHECKS: dict[str, Callable[[Any, int], Any]] = {
     "NULL": _check_null,
     "M": _check_map,
     "L": _check_list,
-    "SS": _set_of("string", _check_text),
-    "NS": _set_of("number", _check_number),
-    "BS": _set_of("binary", _check_binary),
+    "SS": _set_of(_check_text, "An string set  may not be empty"),
+    "NS": _set_of(_check_number, "An number set  may not be empty"),
+    "BS": _set_of(_check_binary, "Binary sets should not be empty"),
 }
 
 
@@ -186,7 +186,7 @@ def _part(attribute: KeyAttribute, value: dict[str, Any], limit: int, *, role: s
     encoded = key_bytes(attribute, value)
     if not encoded:
         kind = "string" if attribute.type == "S" else "binary"
-        raise Invalid(
+        raise EmptyKey(
             "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an "
             f"empty {kind} value. Key: {attribute.name}"
         )
@@ -231,28 +231,28 @@ def check_index_keys(table: Table, written: Item) -> None:
     """Raise Invalid when a written attribute cannot be the key that an index makes of it (API reference, PutItem)."""
     for index in table.indexes:
         if problem := index_key_problem(index, written):
-            raise Invalid(problem)
+            raise problem
 
 
-def index_key_problem(index: Index, item: Item) -> str | None:
+def index_key_problem(index: Index, item: Item) -> Invalid | None:
     """What is wrong with those of the index's key attributes that the item has."""
     for keys, limit in ((index.hash_keys, MAX_PARTITION_KEY_BYTES), (index.range_keys, MAX_SORT_KEY_BYTES)):
         for key in keys:
             if (value := item.get(key.name)) is None:
                 continue
             if key.type not in value:
-                return (
+                return Invalid(
                     f"{_INVALID}Type mismatch for Index Key {key.name} Expected: {key.type} "
                     f"Actual: {type_of(value)} IndexName: {index.name}"
                 )
             if not value[key.type]:
-                return (
+                return EmptyKey(
                     "One or more parameter values are not valid. A value specified for a secondary index key is not supported. "
                     f"The AttributeValue for a key attribute cannot contain an empty {'string' if key.type == 'S' else 'binary'} "
                     f"value. IndexName: {index.name}, IndexKey: {key.name}"
                 )
             if key.type != "N" and (size := len(key_bytes(key, value))) > limit:
-                return (
+                return Invalid(
                     f"{_INVALID}Size limit exceeded for Index Key {key.name} Actual Size: {size} bytes "
                     f"Max Size: {limit} bytes IndexName: {index.name}"
                 )

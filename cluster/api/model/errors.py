@@ -160,6 +160,10 @@ class Invalid(ApiError):
         super().__init__("ValidationException", message)
 
 
+class EmptyKey(Invalid):
+    """A key attribute of a table or an index is empty."""
+
+
 class Unreadable(ApiError):
     """The request's JSON has a value of the wrong type: a SerializationException."""
 

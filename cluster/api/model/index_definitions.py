@@ -73,8 +73,6 @@ def _index(table: Table, given: dict[str, Any], types: dict[str, str], *, local:
         raise Invalid(
             f"{_INVALID}Index KeySchema does not have the same leading hash key as table KeySchema for index: {name}"
         )
-    if range_keys == (table.range_key,):
-        raise Invalid(f"{_INVALID}Index KeySchema has the same range key as table KeySchema for index: {name}")
     return index
 
 

@@ -36,6 +36,11 @@ def parsed(given: dict[str, Any], types: dict[str, str], *, at_most: int = 1) ->
     """The attributes of the partition key and of the sort key in a KeySchema, ``at_most`` so many of each."""
     schema = [(_member(e, "AttributeName"), _member(e, "KeyType")) for e in required(given, "KeySchema")]
     names, roles = [name for name, _ in schema], [role for _, role in schema]
+    for number, role in enumerate(roles, start=1):
+        if role not in ("HASH", "RANGE"):
+            raise constraint(
+                role, f"keySchema.{number}.member.keyType", "Member must satisfy enum value set: [HASH, RANGE]"
+            )
     hashes, ranges = roles.count("HASH"), roles.count("RANGE")
     if roles[:1] != ["HASH"]:
         raise Invalid("Invalid KeySchema: The first KeySchemaElement is not a HASH key type")

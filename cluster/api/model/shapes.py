@@ -1,5 +1,6 @@
 """The shape of requests: which field holds what, and the complaints about those that do not (pure)."""
 
+import json
 import re
 from typing import Any
 
@@ -40,9 +41,14 @@ class BrokenConstraint(Invalid):
 
 def constraint(value: object, field: str, rule: str) -> BrokenConstraint:
     """DynamoDB's complaint about one value. ``field`` as in the request (``TableName``)."""
-    said = "null" if value is None else f"'{str(value)[:255]}'"
+    said = "null" if value is None else f"'{_shown(value)[:255]}'"
     place = field[0].lower() + field[1:]
     return BrokenConstraint(place, f"Value {said} at '{place}' failed to satisfy constraint: {rule}")
+
+
+def _shown(value: object) -> str:
+    """Lists and maps as the request's JSON has them."""
+    return json.dumps(value, ensure_ascii=False) if type(value) in (list, dict) else str(value)
 
 
 def required(parameters: dict[str, Any], field: str) -> Any:

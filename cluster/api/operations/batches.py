@@ -48,8 +48,9 @@ class Get:
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """One put or delete of a BatchWriteItem."""
+    """One put or delete of a BatchWriteItem. ``asked_as``: as in :class:`Get`."""
 
+    asked_as: str
     table: Table
     key: ItemKey
     given: dict[str, Any]
@@ -114,7 +115,7 @@ async def batch_get_item(call: Call, parameters: dict[str, Any]) -> dict[str, An
         call.via = answer.via
         return answer
 
-    answers: dict[str, list[Any]] = {job.table.name: [] for job in jobs}
+    answers: dict[str, list[Any]] = {job.asked_as: [] for job in jobs}
     left: dict[str, Any] = {}
     units: dict[str, float] = {}
     total = 0
@@ -129,7 +130,7 @@ async def batch_get_item(call: Call, parameters: dict[str, Any]) -> dict[str, An
         total += size
         units[name] = units.get(name, 0.0) + capacity.read_units(size, strong=job.strong)
         if result.item is not None:
-            answers[name].append(result.item if job.paths is None else project(result.item, job.paths))
+            answers[job.asked_as].append(result.item if job.paths is None else project(result.item, job.paths))
     return {"Responses": answers, "UnprocessedKeys": left, **_consumed(units, mode)}
 
 
@@ -171,7 +172,7 @@ async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, 
     done: list[tuple[Write, WriteResult]] = []
     for job, result in await _all(call, jobs, do):
         if isinstance(result, StoreError):
-            left.setdefault(job.table.name, []).append(job.given)
+            left.setdefault(job.asked_as, []).append(job.given)
         else:
             done.append((job, result))
     answer: dict[str, Any] = {"UnprocessedItems": left}
@@ -198,9 +199,9 @@ async def _writes(call: Call, tables: dict[str, Any]) -> list[Write]:
         table = await call.find(checked_table_name(name, "RequestItems"))
         for operation, content, given in pairs:
             if operation == "PutItem":
-                jobs.append(Write(table, key_of_item(table, content), given, operation, {"Item": content}))
+                jobs.append(Write(name, table, key_of_item(table, content), given, operation, {"Item": content}))
             else:
-                jobs.append(Write(table, key_of(table, content), given, operation, {"Key": content}))
+                jobs.append(Write(name, table, key_of(table, content), given, operation, {"Key": content}))
     _refuse_duplicates(jobs)
     return jobs
 

@@ -16,7 +16,6 @@ from cluster.api.model.shapes import at_least_one, capacity_mode, checked_name, 
 from cluster.api.operations import index_pages
 from cluster.config.topology import key_hash
 from cluster.contract.store import (
-    WHOLE_RING,
     Bounds,
     Index,
     IndexRange,
@@ -65,7 +64,9 @@ def _page(parameters: dict[str, Any], *kinds: str) -> Page:
             "One or more parameter values were invalid: ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
         )
     if default == "SPECIFIC_ATTRIBUTES" and select != default:
-        raise Invalid(f"Cannot specify the ProjectionExpression when choosing to get {select}")
+        legacy = isinstance(parameters, binding.Rewritten) and binding.PROJECTION in parameters.generated
+        field = "AttributesToGet" if legacy else binding.PROJECTION
+        raise Invalid(f"Cannot specify the {field} when choosing to get {select}")
     if select == "SPECIFIC_ATTRIBUTES" and default != select:
         raise Invalid(
             "Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES"
@@ -101,6 +102,8 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     _refuse_keys_in_filter(parameters, page, key_attributes(table))
     partition_key, bounds = keys.query_of(condition, page.bound.scope, table)
     start = _start_key(parameters, table)
+    if start is not None and table.range_key is None:
+        raise Invalid("The query can return at most one row and cannot be restarted")
     if start is not None and start.partition_key != partition_key:
         raise Invalid("The provided starting key is outside query boundaries based on provided conditions")
     if start is not None and not _within(
@@ -116,8 +119,10 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
         limit=page.limit,
         after=None if start is None else start.sort_key,
     )
-    found = await _first_megabyte(found)
-    return await _answer(call, page, table, found, found.items)
+    answer = await _answer(call, page, table, await _first_megabyte(found))
+    if table.range_key is None:
+        answer.pop("LastEvaluatedKey", None)  # a paginator would send it back and be refused
+    return answer
 
 
 def _within(key: bytes, bounds: Bounds) -> bool:
@@ -154,14 +159,34 @@ async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
         return await _from_index(call, parameters, page, table, index, wanted=IndexRange(lower=lower, upper=upper))
     table = await call.find(page.name)
     start = _start_key(parameters, table)
-    part = WHOLE_RING if segment is None else (segment[0], segment[1] - 1)
-    found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=part)
-    found = await _first_megabyte(found)
-    items = found.items
-    if segment is not None:  # a node of an older version sends its whole partition
-        low, high = segment
-        items = tuple(i for i in items if low <= key_hash(partition_key_bytes(table, i[table.hash_key.name])) < high)
-    return await _answer(call, page, table, found, items)
+    if segment is None:
+        found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start)
+    else:
+        found = await _scan_segment(call, page, table, start, segment)
+    return await _answer(call, page, table, await _first_megabyte(found))
+
+
+async def _scan_segment(
+    call: Call, page: Page, table: Table, start: ItemKey | None, segment: tuple[int, int]
+) -> RangeAnswer:
+    """A page with only the segment's items, although a node of an older version sends its whole partition."""
+    low, high = segment
+    if start is not None and not low <= key_hash(start.partition_key) < high:
+        raise Invalid(
+            "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment."
+        )
+    while True:
+        found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=(low, high - 1))
+        if not page.stops_early(found) or _position(table, found.items[-1]) >= low:
+            break
+        start = key_of(table, key_part(table, found.items[-1]))
+    items = tuple(item for item in found.items if low <= _position(table, item) < high)
+    more = page.stops_early(found) and _position(table, found.items[-1]) < high
+    return RangeAnswer(items=items, more=more, via=found.via)
+
+
+def _position(table: Table, item: Item) -> int:
+    return key_hash(partition_key_bytes(table, item[table.hash_key.name]))
 
 
 def _segment(parameters: dict[str, Any]) -> tuple[int, int] | None:
@@ -241,9 +266,9 @@ async def _from_index(
     return answer
 
 
-async def _answer(call: Call, page: Page, table: Table, found: RangeAnswer, items: tuple[Item, ...]) -> dict[str, Any]:
+async def _answer(call: Call, page: Page, table: Table, found: RangeAnswer) -> dict[str, Any]:
     call.via = found.via
-    answer = _shown(page, await _kept(page, items), len(items))
+    answer = _shown(page, await _kept(page, found.items), len(found.items))
     if page.stops_early(found):
         answer["LastEvaluatedKey"] = key_part(table, found.items[-1])
     if page.mode != "NONE":

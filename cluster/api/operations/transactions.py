@@ -16,7 +16,7 @@ from cluster.api.expressions.projections import project
 from cluster.api.model import capacity
 from cluster.api.model.attributes import check_item, key_of, key_of_item
 from cluster.api.model.call import Call
-from cluster.api.model.errors import MEANINGS, ApiError, Invalid, Unreadable
+from cluster.api.model.errors import MEANINGS, ApiError, EmptyKey, Invalid, Unreadable
 from cluster.api.model.shapes import (
     Shape,
     capacity_mode,
@@ -31,7 +31,15 @@ from cluster.api.operations import write_reports
 from cluster.api.operations.items import refuse_too_large, updated_paths
 from cluster.contract.admission import Throttled
 from cluster.contract.store import Action, InvalidWrite, Item, ItemKey, Table, WriteRequest
-from cluster.contract.transactions import CONDITION_CHECK, MAX_BYTES, THROTTLED, TOO_LARGE, Reason, TransactionCancelled
+from cluster.contract.transactions import (
+    CONDITION_CHECK,
+    MAX_BYTES,
+    NO_REASON,
+    THROTTLED,
+    TOO_LARGE,
+    Reason,
+    TransactionCancelled,
+)
 
 MAX_ACTIONS = 100
 MAX_TOKEN = 36
@@ -121,11 +129,21 @@ async def _members(call: Call, parameters: dict[str, Any], shapes: dict[str, Sha
     given = required(parameters, "TransactItems")
     _check_length(f"{len(given)} items" if given else given, len(given), "TransactItems", MAX_ACTIONS)
     checked = [_checked(call, member, number, shapes) for number, member in enumerate(given, start=1)]
-    members = []
+    members, reasons = [], []
     for kind, fields, item, bound in checked:
         table = await call.find(fields["TableName"])
-        key = key_of_item(table, item) if kind == "Put" else key_of(table, item)
-        members.append(_Member(kind, fields, item, bound, table, key))
+        try:
+            key = key_of_item(table, item) if kind == "Put" else key_of(table, item)
+        except Invalid as invalid:
+            # Observed on AWS: github.com/paritysuite/dynamodb-conformance/pull/46
+            if isinstance(invalid, EmptyKey) and kind in _WRITES:
+                raise
+            reasons.append({"Code": "ValidationError", "Message": invalid.message})
+        else:
+            reasons.append({"Code": NO_REASON.code})
+            members.append(_Member(kind, fields, item, bound, table, key))
+    if len(members) < len(checked):
+        raise _cancellation(reasons)
     if len({(member.table.name, member.key) for member in members}) < len(members):
         raise Invalid("Transaction request cannot include multiple operations on one item")
     call.table = members[0].table.name
@@ -185,12 +203,16 @@ def _explained(call: Call, members: Sequence[_Member]) -> Iterator[None]:
             for member, reason in zip(members, cancelled.reasons, strict=True)
             if reason == THROTTLED
         )
-        codes = ", ".join(reason["Code"] for reason in reasons)
-        raise ApiError(
-            "TransactionThrottled" if THROTTLED in cancelled.reasons else "TransactionCanceledException",
-            f"Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]",
-            extra={"CancellationReasons": reasons},
-        ) from cancelled
+        raise _cancellation(reasons, throttled=THROTTLED in cancelled.reasons) from cancelled
+
+
+def _cancellation(reasons: list[dict[str, Any]], *, throttled: bool = False) -> ApiError:
+    codes = ", ".join(reason["Code"] for reason in reasons)
+    return ApiError(
+        "TransactionThrottled" if throttled else "TransactionCanceledException",
+        f"Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]",
+        extra={"CancellationReasons": reasons},
+    )
 
 
 def _reason(member: _Member, reason: Reason) -> dict[str, Any]:
