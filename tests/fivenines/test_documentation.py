@@ -53,6 +53,13 @@ def test_every_link_leads_to_a_file_and_a_heading(page: Path) -> None:
     assert broken == []
 
 
+def test_the_index_lists_every_page() -> None:
+    """Decision records have an index of their own."""
+    indexes = [ROOT / "docs" / "README.md", ROOT / "docs" / "internals" / "decisions" / "README.md"]
+    listed = {index.parent / target for index in indexes for target, _ in LINK.findall(index.read_text("utf-8"))}
+    assert set((ROOT / "docs").rglob("*.md")) - listed == {indexes[0]}
+
+
 def examples() -> Iterator[tuple[str, str]]:
     """Every YAML block of the pages that is a part of ``fivenines.yaml``: it begins with one of its sections."""
     for page in PAGES:
