@@ -39,7 +39,7 @@ def _validate_metric_name(text: str) -> str:
 
 
 def _validate_label_name(text: str) -> str:
-    if not (text.isascii() and text.isidentifier()):
+    if not (text.isascii() and text.replace(".", "_").isidentifier() and text[0] != "."):
         raise ValueError(f"{text!r} is not the name of a label, such as route")
     return text
 

@@ -1,6 +1,7 @@
 """Parse and evaluate PromQL selectors such as ``shop_requests_total{method!="OPTIONS", code=~"5.."}`` (pure).
 
 Only one metric name with label matchers is supported: https://prometheus.io/docs/prometheus/latest/querying/basics/
+Names may contain dots, as OpenTelemetry's do. They can be written bare, or quoted as in Prometheus 3.
 """
 
 import json
@@ -9,9 +10,11 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
-_SELECTOR = re.compile(r"\s*([a-zA-Z_:][a-zA-Z0-9_:]*)\s*(?:\{(.*)\})?\s*", re.DOTALL)
+_NAME = r"[a-zA-Z_:][a-zA-Z0-9_:.]*"
+_SELECTOR = re.compile(rf"\s*({_NAME})\s*(?:\{{(.*)\}})?\s*", re.DOTALL)
+_QUOTED_SELECTOR = re.compile(rf'\s*\{{\s*"({_NAME})"\s*(?:,(.*))?\}}\s*', re.DOTALL)
 _MATCHER = re.compile(
-    r"""\s*([a-zA-Z_][a-zA-Z0-9_]*)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`)\s*(?:,|$)""",
+    r"""\s*("?)([a-zA-Z_][a-zA-Z0-9_.]*)\1\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`)\s*(?:,|$)""",
     re.DOTALL,
 )
 _ESCAPE = re.compile(r"""\\([\\"'nt])""")
@@ -49,7 +52,7 @@ def parse_matchers(text: str) -> Matchers:
                 f"not understood at {inside[position:].strip()!r}; write a label, one of = != =~ !~, and its value in quotes, "
                 'such as code=~"5.."'
             )
-        label, operator, quoted = match.groups()
+        _, label, operator, quoted = match.groups()
         parsed.append(
             Matcher(label, operator, _validate_pattern(_unquote(quoted)) if "~" in operator else _unquote(quoted))
         )
@@ -60,7 +63,7 @@ def parse_matchers(text: str) -> Matchers:
 @lru_cache(maxsize=1024)
 def parse_selector(text: str) -> tuple[str, Matchers]:
     """Parse a selector into its metric name and label matchers; raises ``ValueError`` with a hint."""
-    match = _SELECTOR.fullmatch(text)
+    match = _SELECTOR.fullmatch(text) or _QUOTED_SELECTOR.fullmatch(text)
     if match is None:
         raise ValueError(
             f'{text!r} does not name a counter; write shop_requests_total, or shop_requests_total{{method!="OPTIONS"}}'
@@ -68,10 +71,15 @@ def parse_selector(text: str) -> tuple[str, Matchers]:
     return match[1], parse_matchers(match[2] or "")
 
 
+def format_label(name: str) -> str:
+    """Format a label's name in PromQL syntax, which needs quotes around one with dots."""
+    return f'"{name}"' if "." in name else name
+
+
 def format_matchers(label_matchers: Matchers) -> str:
     """Format matchers in PromQL syntax, without braces."""
     return ",".join(
-        f"{matcher.label}{matcher.operator}{json.dumps(matcher.value, ensure_ascii=False)}"
+        f"{format_label(matcher.label)}{matcher.operator}{json.dumps(matcher.value, ensure_ascii=False)}"
         for matcher in label_matchers
     )
 

@@ -73,7 +73,7 @@ def _limit_samples(series: Iterator[Series]) -> Iterator[Series]:
         yield time_series
 
 
-def inflate(body: bytes, encoding: str) -> bytes:
+def inflate(body: bytes, encoding: str, bytes_max: int = INFLATED_BYTES_MAX) -> bytes:
     """Decompress ``body`` if its encoding is gzip."""
     if encoding == "identity":
         return body
@@ -81,11 +81,11 @@ def inflate(body: bytes, encoding: str) -> bytes:
         raise RequestRejectedError(415, "content_encoding", "Content-Encoding: gzip or identity")
     inflater = zlib.decompressobj(wbits=31)
     try:
-        inflated = inflater.decompress(body, INFLATED_BYTES_MAX)
+        inflated = inflater.decompress(body, bytes_max)
     except zlib.error as error:
         raise RequestRejectedError(400, "malformed", f"not gzip: {error}") from error
     if inflater.unconsumed_tail:
-        raise RequestRejectedError(413, "oversized", f"inflated, at most {INFLATED_BYTES_MAX} bytes")
+        raise RequestRejectedError(413, "oversized", f"inflated, at most {bytes_max} bytes")
     if not inflater.eof:
         raise RequestRejectedError(400, "malformed", "gzip ends too early")
     return inflated

@@ -10,11 +10,10 @@ from yarl import URL
 
 from collector.config.scrape_access import ScrapeAccess
 from collector.customers.payloads import RequestRejectedError, inflate
-from collector.scrape.server import ScrapedServer
+from collector.scrape.server import PAGE_LIMITS, FetchLimits, ScrapedServer
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_secret, read_token
 
-RESPONSE_BYTES_MAX = 8 * 1024 * 1024
 REDIRECTS_MAX = 10
 _REDIRECTS = (301, 302, 303, 307, 308)
 _LOGIN_HINT = "the login is missing or refused; set token_file, or username and password_file, and tenant if needed"
@@ -30,15 +29,19 @@ class ScrapeError(Exception):
 
 async def fetch(server: ScrapedServer, session: aiohttp.ClientSession) -> tuple[str, str]:
     """Return the response's text and its Date header. Raises :class:`ScrapeError`."""
-    return await fetch_url(server.url, server.headers, server.target.access, session)
+    return await fetch_url(server.url, server.headers, server.target.access, session, server.limits)
 
 
 async def fetch_url(
-    url: str, headers: Mapping[str, str], access: ScrapeAccess | None, session: aiohttp.ClientSession
+    url: str,
+    headers: Mapping[str, str],
+    access: ScrapeAccess | None,
+    session: aiohttp.ClientSession,
+    limits: FetchLimits = PAGE_LIMITS,
 ) -> tuple[str, str]:
     """Like :func:`fetch`, for any URL."""
     try:
-        return await _follow_redirects(URL(url), headers, access or ScrapeAccess(), session)
+        return await _follow_redirects(URL(url), headers, access or ScrapeAccess(), session, limits)
     except TimeoutError as error:
         raise ScrapeError("timeout") from error
     except aiohttp.ClientSSLError as error:
@@ -52,18 +55,23 @@ async def fetch_url(
 
 
 async def _follow_redirects(
-    first: URL, headers: Mapping[str, str], access: ScrapeAccess, session: aiohttp.ClientSession
+    first: URL, headers: Mapping[str, str], access: ScrapeAccess, session: aiohttp.ClientSession, limits: FetchLimits
 ) -> tuple[str, str]:
     """Fetch a URL. The login, the user's headers and the client certificate go only to the configured server."""
     url, is_own = first, True
+    is_longer = limits.timeout_seconds > (session.timeout.total or 0)
+    timeout = aiohttp.ClientTimeout(total=limits.timeout_seconds) if is_longer else session.timeout
     for _ in range(REDIRECTS_MAX + 1):
         login, tls = _credentials(access if is_own else ScrapeAccess(ca_file=access.ca_file), url)
-        async with session.get(str(url), headers={**headers, **login}, ssl=tls, allow_redirects=False) as response:
+        async with session.get(
+            str(url), headers={**headers, **login}, ssl=tls, timeout=timeout, allow_redirects=False
+        ) as response:
             if response.status in _REDIRECTS and "Location" in response.headers:
                 url = _redirect_target(url, response.headers["Location"])
                 is_own = is_own and is_same_server(first, url)
                 continue
-            text = inflate(await _read_body(response), response.headers.get("Content-Encoding", "identity"))
+            body = await _read_body(response, limits.bytes_max)
+            text = inflate(body, response.headers.get("Content-Encoding", "identity"), 2 * limits.bytes_max)
             if response.status == 200:
                 return text.decode("utf-8", "replace"), response.headers.get("Date", "")
             detail = _prometheus_error(text)
@@ -104,12 +112,12 @@ def _credentials(access: ScrapeAccess, url: URL) -> tuple[dict[str, str], ssl.SS
         raise ScrapeError("unusable_file", str(error)) from error
 
 
-async def _read_body(response: aiohttp.ClientResponse) -> bytes:
+async def _read_body(response: aiohttp.ClientResponse, bytes_max: int) -> bytes:
     body = bytearray()
     async for chunk in response.content.iter_any():
         body += chunk
-        if len(body) > RESPONSE_BYTES_MAX:
-            raise ScrapeError("not_metrics", f"more than {RESPONSE_BYTES_MAX} bytes")
+        if len(body) > bytes_max:
+            raise ScrapeError("not_metrics", f"more than {bytes_max} bytes")
     return bytes(body)
 
 

@@ -1,125 +1,99 @@
-"""Read a service's counters from a Prometheus server: build the query URL and parse the response (pure).
+"""Build the queries that read a service's counters from a Prometheus server (pure).
 
 Uses ``GET /api/v1/query`` (https://prometheus.io/docs/prometheus/latest/querying/api/), which Thanos, Mimir and
-VictoriaMetrics also serve. A load balancer may alternate between two redundant Prometheus servers, one of which lags
-behind. Samples are therefore requested with their timestamps, so that outdated ones can be recognised.
+VictoriaMetrics also serve. No query uses ``rate`` or ``increase``, which extrapolate: counts must be exact.
 """
 
-from collections.abc import Collection
-from urllib.parse import quote
+import re
+from collections.abc import Collection, Iterable
+from urllib.parse import quote, urlencode, urlsplit
 
-import msgspec
-
-from collector.config.selector import Matchers, format_matchers
-from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError
-from collector.scrape.metrics_page import bucket_sample_name, counter_names, parse_number
-from collector.scrape.processes import ProcessSnapshot
+from collector.config.scrape import CountedRequests
+from collector.config.selector import Matcher, Matchers, format_label, format_matchers, parse_matchers, parse_selector
+from collector.scrape.metrics_page import bucket_sample_name, counter_names
+from collector.scrape.series_tracker import PROCESS_LABELS
 
 PATH = "/api/v1/query"
 LOOKBACK = "2m"
-"""The query's range: two scrapes at Prometheus' default interval, so that one may fail."""
-PROCESS_LABELS = ("cluster", "namespace", "pod", "job", "instance")
-"""The labels that identify a scraped process."""
-
-_Sample = tuple[float, str]
+"""The range of a query: two scrapes at Prometheus' default interval, so that one may fail."""
+_NEGATED = {"=": "!=", "!=": "=", "=~": "!~", "!~": "=~"}
 
 
-class _QuerySeries(msgspec.Struct):
-    metric: dict[str, str]
-    values: list[_Sample] = []
+def query_url(server: str, query: str, at: int | None = None) -> str:
+    """Return the URL that evaluates ``query`` now, or at the time ``at``. The server's own parameters are kept.
+
+    Without ``nocache``, VictoriaMetrics would move a recent time back by its ``-search.latencyOffset``.
+    """
+    parts = urlsplit(server)
+    parameters = urlencode({"query": query, "nocache": 1} | ({} if at is None else {"time": at}), quote_via=quote)
+    path = parts.path.rstrip("/").removesuffix(PATH) + PATH
+    return parts._replace(path=path, query="&".join(filter(None, (parts.query, parameters))), fragment="").geturl()
 
 
-class _QueryData(msgspec.Struct):
-    result: list[_QuerySeries] = []
+def samples_query(config: CountedRequests, *, with_buckets: bool) -> str:
+    """Return the query for the recent raw samples of the counter, the build info and optionally the histogram."""
+    name, matchers = parse_selector(config.total)
+    buckets = bucket_sample_name(config.duration) if with_buckets else ""
+    return f"{_selector((*counter_names(name), buckets, config.build_info), matchers)}[{LOOKBACK}]"
 
 
-class _QueryResponse(msgspec.Struct):
-    status: str
-    data: _QueryData = msgspec.field(default_factory=_QueryData)
-    error: str = ""
-    warnings: list[str] = []
+def survey_query(config: CountedRequests) -> str:
+    """Return the query for the counter's latest values, one bucket for each bound, and any native histogram."""
+    name, matchers = parse_selector(config.total)
+    query = _latest(counter_names(name), matchers)
+    if config.duration:
+        query += f" or topk by (le) (1, {_latest([bucket_sample_name(config.duration)], matchers)})"
+    return " or on (__name__) ".join([query, *(_latest([native], matchers) for native in _native_names(config))])
 
 
-_DECODER = msgspec.json.Decoder(_QueryResponse)
+def _native_names(config: CountedRequests) -> list[str]:
+    """Return the names that the configured metrics would have if they were stored as native histograms."""
+    name, _ = parse_selector(config.total)
+    names = (name.removesuffix("_count") if name.endswith("_count") else None, config.duration)
+    return list(dict.fromkeys(filter(None, names)))
 
 
-def query_url(
-    server: str, name: str, matchers: Matchers, histogram: str | None = None, build_info: str | None = None
+def summed_buckets_query(
+    config: CountedRequests, seconds: int, labels: Collection[str], replica_labels: Collection[str]
 ) -> str:
-    """Return the URL that queries ``server`` for the latest samples of a counter, histogram and build-info metric."""
-    names = "|".join(filter(None, (*counter_names(name), bucket_sample_name(histogram), build_info)))
-    selector = ",".join(filter(None, (f'__name__=~"{names}"', format_matchers(matchers))))
-    return f"{server.rstrip('/').removesuffix(PATH)}{PATH}?query={quote(f'{{{selector}}}[{LOOKBACK}]', safe='')}"
+    """Return the query for the increase of the histogram's buckets in the last ``seconds``, summed by ``labels``.
 
-
-def read(
-    text: str, name: str, replica_labels: Collection[str], histogram: str | None = None, build_info: str | None = None
-) -> list[ProcessSnapshot]:
-    """Parse the response into each process's counters. Raises :class:`~collector.scrape.exposition.NotMetricsError`.
-
-    ``replica_labels`` are the labels whose only purpose is to distinguish the servers of a high-availability pair.
+    Each series is subtracted from itself before the sum, so a pod that comes or goes adds or removes no history. A
+    histogram whose total has dropped was reset, and counts from zero. One without an earlier sample is left out.
     """
-    try:
-        response = _DECODER.decode(text)
-    except (msgspec.DecodeError, RecursionError) as error:
-        raise NotMetricsError(f"not an answer of Prometheus: {error}") from error
-    if response.status != "success":
-        raise NotMetricsError(response.error[:200])
-    if response.warnings and not response.data.result:  # a partial response with no data at all
-        raise NotMetricsError("; ".join(response.warnings)[:200])
-    by_name: dict[str, list[_QuerySeries]] = {}
-    for series in response.data.result:
-        by_name.setdefault(series.metric.get("__name__", ""), []).append(series)
-    counters: list[_QuerySeries] = next(
-        (by_name[candidate] for candidate in counter_names(name) if candidate in by_name), []
-    )
-    if len(counters) > SAMPLES_MAX:
-        raise NotMetricsError(f"{len(counters)} series of {name}, at most {SAMPLES_MAX}")
-    processes: dict[str, ProcessSnapshot] = {}
-    ignored_labels = {"__name__", *replica_labels}
-    for series in (*counters, *by_name.get(bucket_sample_name(histogram), ())):
-        if series.values:
-            at, value = series.values[-1]
-            _add_sample(processes, series.metric, at, value, ignored_labels)
-    for series in by_name.get(build_info or "", ()):
-        process = processes.get(_process_name(series.metric))
-        if process and any(at == process.counted_at and parse_number(value) for at, value in series.values):
-            processes[process.name] = process._replace(build=_format_labels(series.metric, ignored_labels))
-    return list(processes.values())
+    name, matchers = parse_selector(config.total)
+    buckets, successes = [bucket_sample_name(config.duration)], (*matchers, *_success_matchers(config))
+    replicas = ",".join(map(format_label, replica_labels))
+
+    def now_and_before(*more: Matcher) -> tuple[str, str]:
+        selector = _selector(buckets, (*successes, *more))
+        return (
+            f"max without ({replicas}) (last_over_time({selector}[{seconds}s]))",
+            f"max without ({replicas}) (last_over_time({selector}[{LOOKBACK}] offset {seconds}s))",
+        )
+
+    now, before = now_and_before()
+    total_now, total_before = now_and_before(Matcher("le", "=", "+Inf"))
+    increase = f"clamp_min({now} - {before} * ignoring (le) group_left () ({total_now} >= bool {total_before}), 0)"
+    if config.build_info:
+        process, version = ",".join(PROCESS_LABELS), format_label(config.version_label or "version")
+        builds = f"max by ({process},{version}) (timestamp({_selector([config.build_info], matchers)}))"
+        others = f"group by ({process}) ({_latest(counter_names(name), matchers)})"
+        versions = f"group by ({process},{version}) (topk by ({process}) (1, {builds})) or on ({process}) {others}"
+        increase += f" * on ({process}) group_left ({version}) ({versions})"
+    return f"sum by ({','.join(map(format_label, sorted({'le', *labels})))}) ({increase})"
 
 
-def _add_sample(
-    processes: dict[str, ProcessSnapshot],
-    metric: dict[str, str],
-    at: float,
-    value: str,
-    ignored_labels: Collection[str],
-) -> None:
-    """Add a sample to its process, keeping only the samples with the newest timestamp.
-
-    All samples of one scrape share a timestamp. An older sample belongs to a series that no longer exists, or comes
-    from the other of two redundant Prometheus servers.
-    """
-    name = _process_name(metric)
-    process = processes.get(name)
-    if process is None or at > process.counted_at:
-        process = processes[name] = ProcessSnapshot(name, {}, {}, counted_at=at)
-    if at == process.counted_at:
-        samples = process.buckets if "le" in metric else process.counters
-        samples[_format_labels(metric, ignored_labels)] = parse_number(value)
+def _success_matchers(config: CountedRequests) -> Matchers:
+    """Return matchers that leave out failed and excluded requests, as far as a selector can express that."""
+    conditions = (parse_matchers(config.bad), parse_matchers(config.excluded or ""))
+    return tuple(only[0]._replace(operator=_NEGATED[only[0].operator]) for only in conditions if len(only) == 1)
 
 
-def _process_name(metric: dict[str, str]) -> str:
-    return "/".join(metric.get(label, "") for label in PROCESS_LABELS)
+def _latest(names: Iterable[str], matchers: Matchers) -> str:
+    return f"last_over_time({_selector(names, matchers)}[{LOOKBACK}])"
 
 
-def _format_labels(metric: dict[str, str], ignored_labels: Collection[str]) -> str:
-    return (
-        "{"
-        + ",".join([f'{label}="{_escape(metric[label])}"' for label in sorted(metric.keys() - ignored_labels)])
-        + "}"
-    )
-
-
-def _escape(value: str) -> str:
-    return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+def _selector(names: Iterable[str | None], matchers: Matchers) -> str:
+    pattern = "|".join(map(re.escape, filter(None, names)))
+    return "{" + format_matchers((Matcher("__name__", "=~", pattern), *matchers)) + "}"

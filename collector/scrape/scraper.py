@@ -21,6 +21,7 @@ from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
 from collector.scrape.parts import ServiceComponents
+from collector.scrape.prometheus_server import PrometheusServer
 from collector.scrape.server import ScrapedServer, ScrapeResult
 from collector.scrape.service_server import ServiceServer
 from collector.scrape.store_server import StoreServer
@@ -61,15 +62,14 @@ class Scraper:
         metrics.parts_overflowed.set_function(
             lambda: sum(components.overflowed for components in components_per_service)
         )
-        self._servers: list[ScrapedServer] = [
-            *map(StoreServer, config.scraped),
-            *(
-                ServiceServer(counters, target, components, config.customers.replica_labels)
-                for counters, components in zip(config.service_counters, components_per_service, strict=True)
-                for target in counters.targets
-                if config.should_scrape(target)
-            ),
-        ]
+        self._servers: list[ScrapedServer] = [*map(StoreServer, config.scraped)]
+        for counters, components in zip(config.service_counters, components_per_service, strict=True):
+            for target in filter(config.should_scrape, counters.targets):
+                if counters.source == "prometheus":
+                    server = PrometheusServer(counters, target, components, config.customers.replica_labels)
+                    self._servers += [server, server.durations]
+                else:
+                    self._servers.append(ServiceServer(counters, target, components))
 
     def states(self) -> list[TargetState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
@@ -100,11 +100,12 @@ class Scraper:
         while True:
             await asyncio.sleep(max(0.0, due - loop.time()))
             try:
-                await self._scrape(server, session)
+                if server.url:
+                    await self._scrape(server, session)
             except Exception:
                 logger.exception("scrape of %s failed", server.target.name)
             # Stay on the time grid. Scrapes missed because of a slow response are skipped, not made up in a burst.
-            interval = self._config.scrape_interval_seconds
+            interval = max(self._config.scrape_interval_seconds, server.limits.interval_seconds)
             due += interval * max(1, -(-(loop.time() - due) // interval))
 
     async def _scrape(self, server: ScrapedServer, session: aiohttp.ClientSession) -> None:

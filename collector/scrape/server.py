@@ -27,14 +27,30 @@ class ScrapeResult:
     commit: Callable[[], None] = lambda: None
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FetchLimits:
+    """A target's size limit, and its minimum timeout and interval. The collector's settings apply if they are longer.
+
+    A compressed response may be twice as large once decompressed.
+    """
+
+    bytes_max: int = 8 * 1024 * 1024
+    timeout_seconds: float = 0.0
+    interval_seconds: float = 0.0
+
+
+PAGE_LIMITS = FetchLimits()
+
+
 class ScrapedServer(Protocol):
     """One scrape target, with the baseline of its counters."""
 
     target: ScrapeTarget
+    limits: FetchLimits
 
     @property
     def url(self) -> str:
-        """The URL to fetch."""
+        """The URL to fetch, or "" if there is nothing to fetch now."""
 
     @property
     def headers(self) -> Mapping[str, str]:

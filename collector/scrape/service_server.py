@@ -1,4 +1,4 @@
-"""Interpret the request counters of a user's own service, from its metrics page or through Prometheus (pure).
+"""Interpret the request counters of a user's own service, from its metrics page (pure).
 
 The configured label matchers sort requests into successes, failures and excluded requests. One label may also split
 them by component, such as a route. The results are readings (counts per label set and second) for the ledger, the
@@ -6,19 +6,19 @@ collector's database.
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from functools import partial
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import match_all, parse_matchers, parse_selector
 from collector.ingest.shape import COUNT_MAX
-from collector.scrape import deltas, metrics_page, prometheus_query
+from collector.scrape import deltas, metrics_page
 from collector.scrape.exposition import ScrapedPage, labels_of
 from collector.scrape.latency import to_ledger_buckets
 from collector.scrape.metrics_page import parse_number
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot, ProcessTracker
-from collector.scrape.server import ScrapeResult
+from collector.scrape.server import PAGE_LIMITS, ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from fivenines_core.wire.versions import VersionLimiter
@@ -27,15 +27,11 @@ from fivenines_core.wire.versions import VersionLimiter
 class ServiceServer:
     """A scrape target of a user's service, which turns its counters into ledger readings."""
 
-    def __init__(
-        self,
-        counters: ServiceCounters,
-        target: ScrapeTarget,
-        components: ServiceComponents,
-        replica_labels: Collection[str] = (),
-    ) -> None:
+    limits = PAGE_LIMITS
+
+    def __init__(self, counters: ServiceCounters, target: ScrapeTarget, components: ServiceComponents) -> None:
         self.target = target
-        self._config, self._components, self._replica_labels = counters, components, replica_labels
+        self._config, self._components = counters, components
         self._counter_name, self._total_matchers = parse_selector(counters.total)
         self._bad_matchers, self._excluded_matchers = (
             parse_matchers(counters.bad),
@@ -47,15 +43,7 @@ class ServiceServer:
 
     @property
     def url(self) -> str:
-        """The URL of the metrics page, or of the Prometheus query."""
-        if self._config.source == "prometheus":
-            return prometheus_query.query_url(
-                self.target.url,
-                self._counter_name,
-                self._total_matchers,
-                self._config.duration,
-                self._config.build_info,
-            )
+        """The URL of the metrics page."""
         return self.target.url
 
     @property
@@ -70,25 +58,35 @@ class ServiceServer:
         samples = [sample for process in processes for sample in process.counters]
         if not samples and not metrics_page.is_idle(text, self._counter_name):
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
-        if samples and (missing := self._missing_labels(samples)):
+        if samples and (missing := self.missing_labels(samples)):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
-        readings: list[Reading] = []
-        for version, increases in self._increases_by_version(processes, at).items():
-            readings += deltas.to_readings(
-                self._counts_by_series(increases, version), at, self._latencies(increases, version)
-            )
-        return ScrapeResult(readings=tuple(readings), commit=commit)
+        return ScrapeResult(readings=self.readings(self._increases_by_version(processes), at), commit=commit)
 
-    def _increases_by_version(self, processes: list[ProcessSnapshot], at: float) -> Mapping[str | None, Counter[str]]:
+    def readings(self, increases_by_version: Mapping[str, Mapping[str, int]], at: float) -> tuple[Reading, ...]:
+        """Convert the increases of counters and buckets, by software version and label set, to ledger readings."""
+        has_versions = self._config.build_info or self._config.version_label
+        admitted: dict[str | None, Counter[str]] = {}
+        for reported, increases in increases_by_version.items():
+            admitted.setdefault(self._versions.admit(reported, at) if has_versions else None, Counter()).update(
+                increases
+            )
+        readings: list[Reading] = []
+        for version, increases in admitted.items():
+            latencies = self._latencies(increases, version)
+            counts: dict[Series, dict[Outcome, int]] = {series: {} for series in latencies if any(latencies[series])}
+            readings += deltas.to_readings(counts | self._counts_by_series(increases, version), at, latencies)
+        return tuple(readings)
+
+    def _increases_by_version(self, processes: list[ProcessSnapshot]) -> Mapping[str, Counter[str]]:
         """Return the counters' increases, grouped by software version."""
         build_info, label = self._config.build_info, self._config.version_label
         if not build_info and not label:
-            return {None: self._processes.increases(processes)}
-        by_version: dict[str | None, Counter[str]] = {}
+            return {"": self._processes.increases(processes)}
+        by_version: dict[str, Counter[str]] = {}
         for process in processes:
             for sample, increase in self._processes.increases([process]).items():
                 version = labels_of(process.build if build_info else sample).get(label or "version", "")
-                by_version.setdefault(self._versions.admit(version, at), Counter())[sample] += increase
+                by_version.setdefault(version, Counter())[sample] += increase
         return by_version
 
     def total(self, text: str) -> dict[Series, dict[Outcome, int]]:
@@ -115,10 +113,6 @@ class ServiceServer:
 
     def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         """Parse the response into processes, with only the samples that the ``total`` selector matches."""
-        if self._config.source == "prometheus":
-            return prometheus_query.read(
-                text, self._counter_name, self._replica_labels, self._config.duration, self._config.build_info
-            )
         process = metrics_page.read(text, self._counter_name, self._config.duration, self._config.build_info)
         return [
             process._replace(
@@ -133,7 +127,7 @@ class ServiceServer:
             sample: value for sample, value in samples.items() if match_all(self._total_matchers, labels_of(sample))
         }
 
-    def _missing_labels(self, samples: list[str]) -> list[str]:
+    def missing_labels(self, samples: list[str]) -> list[str]:
         """Return the labels that are needed to identify components or failures but that no sample has.
 
         Labels in negative matchers are not required: with ``error!=""``, only failures may have the label.

@@ -17,6 +17,7 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
 from collector.scrape.metrics_page import list_counters
 from collector.scrape.parts import ServiceComponents
+from collector.scrape.prometheus_server import PrometheusSurvey
 from collector.scrape.service_server import ServiceServer
 from fivenines_core.wire.observation import Outcome
 
@@ -51,7 +52,7 @@ async def _check_server(
     counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession
 ) -> CounterCheckResult:
     name, components = target.name, ServiceComponents(counters)
-    server = ServiceServer(counters, target, components)
+    server = (PrometheusSurvey if counters.source == "prometheus" else ServiceServer)(counters, target, components)
     try:
         text, _ = await fetch(server, session)
         parsed = server.read(text, time())

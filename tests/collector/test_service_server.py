@@ -1,13 +1,10 @@
-"""What a service's own counters say of its parts: page after page, as its servers or Prometheus tell it."""
+"""What a service's own counters say of its parts: page after page, as its servers report it."""
 
-import json
-from collections.abc import Iterable
 from typing import Any
 
 import pytest
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.scrape.exposition import NotMetricsError
 from collector.scrape.parts import PARTS_MAX, ServiceComponents
 from collector.scrape.server import ScrapeResult
 from collector.scrape.service_server import ServiceServer
@@ -24,7 +21,7 @@ class Ledger:
         meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
         self.counters = ServiceCounters.model_validate(meaning)
         self.parts = ServiceComponents(self.counters)
-        self.server = ServiceServer(self.counters, TARGET, self.parts, ["prometheus_replica"])
+        self.server = ServiceServer(self.counters, TARGET, self.parts)
         self.at = 1000.0
         self.counts: Counts = {}
 
@@ -185,94 +182,3 @@ def test_durations_of_successes_are_in_the_ledgers_buckets(name: str, unit: floa
     assert {bound: count for bound, count in zip((*LATENCY_BOUNDS_MS, "more"), reading.latency, strict=True) if count} == {
         100: 2, 500: 4, "more": 2,
     }  # fmt: skip
-
-
-# --- as Prometheus tells it -----------------------------------------------------------------------------------------------
-
-
-def series(value: float, at: float, **labels: str) -> dict[str, Any]:
-    metric = {
-        "__name__": "shop_requests_total",
-        "job": "shop",
-        "instance": "a:1",
-        "code": "200",
-        "route": "/a",
-    } | labels
-    return {"metric": metric, "values": [[at - 15, "0"], [at, str(value)]]}
-
-
-def answer(found: Iterable[dict[str, Any]], **more: Any) -> str:
-    return json.dumps({"status": "success", "data": {"resultType": "matrix", "result": list(found)}, **more})
-
-
-def asked() -> Ledger:
-    return Ledger(source="prometheus")
-
-
-def test_each_replica_counts_once_and_a_restart_counts_no_past() -> None:
-    """One restarts, the other goes on; a third that is new is a baseline."""
-    ledger = asked()
-    ledger.read(answer([series(1000, 100), series(2000, 101, instance="b:1")]))
-    ledger.read(answer([series(4, 115), series(2010, 116, instance="b:1"), series(700, 117, instance="c:1")]))
-    ledger.read(answer([series(5, 130), series(2010, 131, instance="b:1"), series(701, 132, instance="c:1")]))
-    assert ledger.counts == {"shop/a": {"success": 4 + 10 + 1 + 1}}
-
-
-def test_a_series_that_vanishes_for_a_while_goes_on_where_it_was() -> None:
-    """A scrape that failed, or a store that did not answer Thanos: a partial answer takes nothing away."""
-    ledger = asked()
-    ledger.read(answer([series(100, 100), series(50, 100, code="500")]))
-    ledger.read(answer([series(101, 115)], warnings=["one store did not answer"]))
-    ledger.read(answer([series(102, 130), series(52, 130, code="500")]))
-    assert ledger.counts == {"shop/a": {"success": 2, "server_fault": 2}}
-
-
-def test_between_two_scrapes_of_prometheus_nothing_is_new() -> None:
-    ledger = asked()
-    for _ in range(3):
-        assert ledger.read(answer([series(100, 100)])).problem == ""
-    ledger.read(answer([series(103, 115)]))
-    assert ledger.counts == {"shop/a": {"success": 3}}
-
-
-def test_a_high_availability_pair_counts_once() -> None:
-    """Behind a load balancer now the one answers, now the other, whose last scrape may be older; or both at once, told apart by a label."""
-    ledger = asked()
-    for value, at in ((100, 100.0), (97, 95.0), (103, 110.0), (103, 110.2), (102, 110.5), (106, 120.0)):
-        ledger.read(answer([series(value, at)]))
-    assert ledger.counts == {"shop/a": {"success": 6}}
-    both = asked()
-    for more in range(3):
-        one, other = 100 + 10 * more, 103 + 10 * more
-        both.read(answer([series(one, one, prometheus_replica="0"), series(other, other, prometheus_replica="1")]))
-    assert both.counts == {"shop/a": {"success": 20}}
-
-
-def test_a_label_that_was_added_to_all_series_counts_no_past() -> None:
-    """Whoever changes Prometheus' configuration has served no requests."""
-    ledger = asked()
-    ledger.read(answer([series(1000, 100), series(10, 100, code="500")]))
-    ledger.read(answer([series(1002, 115, env="prod"), series(10, 115, code="500", env="prod")]))
-    ledger.read(answer([series(1003, 130, env="prod"), series(10, 130, code="500", env="prod")]))
-    assert ledger.counts == {"shop/a": {"success": 1}}
-
-
-def test_durations_come_from_prometheus_too() -> None:
-    """They are asked for with the counter."""
-    ledger = Ledger(source="prometheus", duration="shop_request_seconds")
-    assert "shop_requests_total%7Cshop_requests%7Cshop_request_seconds_bucket" in ledger.server.url
-    for count in (5, 8):
-        bucket = series(count, count * 10, __name__="shop_request_seconds_bucket", le="0.02")
-        readings = ledger.read(answer([series(count, count * 10), bucket])).readings
-    assert [sum(one.latency) for one in readings] == [3]
-
-
-def test_an_answer_without_data_says_what_prometheus_says() -> None:
-    """An error, a warning and nothing else, or no answer of Prometheus at all."""
-    with pytest.raises(NotMetricsError, match="parse error"):
-        asked().read(json.dumps({"status": "error", "errorType": "bad_data", "error": "parse error"}))
-    with pytest.raises(NotMetricsError, match="no store matched"):
-        asked().read(answer([], warnings=["no store matched"]))
-    with pytest.raises(NotMetricsError, match="not an answer of Prometheus"):
-        asked().read("<html>")
-    assert asked().read(answer([])).problem == "no_such_counter"

@@ -10,6 +10,7 @@ import pytest
 from canary.client.path import PathMap
 from cfa.statistics.cube import path_of
 from collector.scrape.parts import ServiceComponents
+from collector.scrape.prometheus_server import PrometheusServer
 from collector.scrape.service_server import ServiceServer
 from fivenines.config import ConfigError, parse
 from fivenines_core.wire.series import Series
@@ -35,7 +36,8 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     """What the last page adds, by version."""
     text = f"services: {{shop: {{counters: {{total: r_total, bad: 'code=\"500\"', {settings}}}}}}}"
     (counters,) = parse(text, "file").collector.service_counters
-    server = ServiceServer(counters, counters.targets[0], ServiceComponents(counters))
+    kind = PrometheusServer if counters.source == "prometheus" else ServiceServer
+    server = kind(counters, counters.targets[0], ServiceComponents(counters))
     for at, page in enumerate(pages):
         said = server.read(page, at)
         said.commit()

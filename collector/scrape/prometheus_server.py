@@ -1,0 +1,252 @@
+"""Count a service's requests through the Prometheus server that scrapes it (pure).
+
+Requests are always counted from raw samples. So are the durations of a small service. For a large one they would be
+pods x routes x buckets series, so Prometheus sums them, in a query of its own that cannot delay the request counts.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+from math import ceil, inf
+
+from collector.config.scrape import ScrapeTarget, ServiceCounters
+from collector.config.selector import parse_matchers, parse_selector
+from collector.scrape import prometheus_query
+from collector.scrape.exposition import NotMetricsError
+from collector.scrape.metrics_page import bucket_sample_name, counter_names
+from collector.scrape.parts import ServiceComponents
+from collector.scrape.processes import ProcessSnapshot
+from collector.scrape.prometheus_response import QueryResponse, QuerySeries, parse_response
+from collector.scrape.series_tracker import (
+    REPLICA_SKEW_SECONDS,
+    Increase,
+    SeriesTracker,
+    Track,
+    counter_tracks,
+    histogram_tracks,
+    process_of,
+)
+from collector.scrape.server import FetchLimits, ScrapeResult
+from collector.scrape.service_server import ServiceServer
+from fivenines_core.wire.series import Reading
+
+RAW_DURATIONS_SERIES_MAX = 500
+"""If the counter has more series than this, Prometheus sums the histogram."""
+SERIES_PER_SECOND = 2000
+"""Large responses are requested less often, so that this many series are read per second on average."""
+QUERY_INTERVAL_MAX_SECONDS = 30.0
+WINDOW_SECONDS = 30
+"""The period that one sum of durations covers."""
+SETTLE_SECONDS = 20
+"""A period is summed once the counter has samples this much later. By then the batches of remote write have arrived."""
+BACKLOG_MAX_SECONDS = 300
+"""Durations that could not be read for this long are skipped, since they would be recorded as current."""
+
+_LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
+_HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip"}
+
+_Builds = Mapping[tuple[str | None, ...], list[tuple[float, str]]]
+"""The time and version of each process's build-info samples, oldest first."""
+
+
+class PrometheusServer:
+    """A Prometheus server as a scrape target, which turns the samples of a service's counters into ledger readings."""
+
+    headers = _HEADERS
+
+    def __init__(
+        self,
+        counters: ServiceCounters,
+        target: ScrapeTarget,
+        components: ServiceComponents,
+        replica_labels: Collection[str] = (),
+    ) -> None:
+        self.target, self.limits = target, _LIMITS
+        self._config = counters
+        self._service = ServiceServer(counters, target, components)
+        self._tracker = SeriesTracker(replica_labels)
+        self._labels = _meaningful_labels(counters)
+        self._reads_buckets = False  # until the first response shows that the service is small
+        self.durations = SummedDurations(counters, self._service, self._tracker, replica_labels)
+
+    @property
+    def url(self) -> str:
+        """The URL of the query for raw samples."""
+        query = prometheus_query.samples_query(self._config, with_buckets=self._reads_buckets)
+        return prometheus_query.query_url(self.target.url, query)
+
+    def read(self, text: str, at: float) -> ScrapeResult:
+        """Return each component's increase since the last response, or a problem if it cannot be complete."""
+        response = parse_response(text)
+        counters = response.named(*counter_names(parse_selector(self._config.total)[0]))
+        if not counters:
+            return ScrapeResult(problem="no_such_counter", detail=self._config.total)
+        buckets = response.named(bucket_sample_name(self._config.duration))
+        builds = _builds(response.named(self._config.build_info or ""), self._config.version_label or "version")
+        tracks = _with_known_build([*counter_tracks(counters), *histogram_tracks(buckets)], builds)
+        progress = self._tracker.advance(tracks, is_complete=not response.warning)
+
+        def commit() -> None:
+            self._tracker.commit(progress)
+            self._adapt_to_size(len(counters), len(response.data.result))
+
+        names = set[str]().union(*(series.metric for series in counters))
+        if missing := self._service.missing_labels([_format_labels(dict.fromkeys(names, ""))]):
+            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
+        return ScrapeResult(
+            readings=self._readings(progress.increases, builds, at),
+            problem="partial_response" if response.warning else "",
+            detail=response.warning,
+            commit=commit,
+        )
+
+    def _readings(self, increases: Iterable[Increase], builds: _Builds, at: float) -> tuple[Reading, ...]:
+        """Sum the increases by the labels that matter, and convert the sums to readings."""
+        sums: Counter[tuple[str, str | None, tuple[str, ...]]] = Counter()
+        for track, sampled_at, counts in increases:
+            values = tuple(track.labels.get(label, "") for label in self._labels)
+            if self._config.build_info:
+                version = _version_at(builds.get(process_of(track.labels), []), sampled_at)
+            else:
+                version = track.labels.get(self._config.version_label or "", "")
+            for bound, count in zip(track.bounds or (None,), counts, strict=True):
+                if count or bound:
+                    sums[version, bound, values] += count
+        by_version: dict[str, dict[str, int]] = {}
+        for (version, bound, values), count in sums.items():
+            labels = dict(zip(self._labels, values, strict=True)) | ({"le": bound} if bound else {})
+            by_version.setdefault(version, {})[_format_labels(labels)] = count
+        return self._service.readings(by_version, at)
+
+    def _adapt_to_size(self, counters: int, series: int) -> None:
+        if self._config.duration and counters > RAW_DURATIONS_SERIES_MAX:
+            self.durations.begin()
+        self._reads_buckets = not self.durations.has_begun
+        interval = min(series / SERIES_PER_SECOND, QUERY_INTERVAL_MAX_SECONDS)
+        self.limits = replace(_LIMITS, interval_seconds=interval if counters > RAW_DURATIONS_SERIES_MAX else 0.0)
+
+
+class SummedDurations:
+    """The scrape target for a large service's histogram, which Prometheus sums over consecutive periods."""
+
+    headers = _HEADERS
+    limits = replace(_LIMITS, interval_seconds=WINDOW_SECONDS / 3)
+
+    def __init__(
+        self, counters: ServiceCounters, service: ServiceServer, tracker: SeriesTracker, replica_labels: Collection[str]
+    ) -> None:
+        self.target = service.target.model_copy(update={"name": f"{service.target.name}/durations"})
+        self._config, self._service, self._tracker, self._replica_labels = counters, service, tracker, replica_labels
+        self._version_label = counters.version_label or ("version" if counters.build_info else "")
+        self._period_end = 0
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether the histogram is summed."""
+        return self._period_end > 0
+
+    def begin(self) -> None:
+        """Sum the histogram from the newest counted sample on, unless that has begun already."""
+        self._period_end = self._period_end or ceil(self._tracker.newest) + WINDOW_SECONDS
+
+    @property
+    def url(self) -> str:
+        """The URL of the query for the next period, or "" while there is no settled period."""
+        if not self.has_begun or self._tracker.newest < self._period_end + SETTLE_SECONDS:
+            return ""
+        labels = list(filter(None, (*_meaningful_labels(self._config), self._version_label)))
+        query = prometheus_query.summed_buckets_query(self._config, WINDOW_SECONDS, labels, self._replica_labels)
+        return prometheus_query.query_url(self.target.url, query, self._period_end)
+
+    def read(self, text: str, at: float) -> ScrapeResult:
+        """Return the period's durations. A partial sum is not used: the period is requested again."""
+        response = parse_response(text)
+        if response.warning:
+            return ScrapeResult(problem="partial_response", detail=response.warning)
+        by_version: dict[str, dict[str, int]] = {}
+        for series in response.data.result:
+            if "le" in series.metric and series.value and 0 <= series.value[1] < inf:
+                counts = by_version.setdefault(series.metric.get(self._version_label, ""), {})
+                counts[_format_labels(series.metric)] = round(series.value[1])
+        oldest_end = int(self._tracker.newest) - BACKLOG_MAX_SECONDS
+        readings = self._service.readings(by_version, at) if self._period_end >= oldest_end else ()
+
+        def commit() -> None:
+            self._period_end = max(self._period_end, oldest_end) + WINDOW_SECONDS
+
+        return ScrapeResult(readings=readings, commit=commit)
+
+
+class PrometheusSurvey(ServiceServer):
+    """Reads the latest values from Prometheus once, to check the settings."""
+
+    limits = _LIMITS
+
+    @property
+    def url(self) -> str:
+        """The URL of the query for the latest values."""
+        return prometheus_query.query_url(self.target.url, prometheus_query.survey_query(self._config))
+
+    def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
+        response = parse_response(text)
+        counters = response.named(*counter_names(self._counter_name))
+        buckets = response.named(bucket_sample_name(self._config.duration))
+        if not counters or (self._config.duration and not buckets):
+            _refuse_native_histograms(response)
+        return [ProcessSnapshot("", _latest_values(counters), _latest_values(buckets))]
+
+
+def _refuse_native_histograms(response: QueryResponse) -> None:
+    for series in response.data.result:
+        if series.is_native_histogram:
+            raise NotMetricsError(
+                f"{series.name} is a native histogram, which cannot be read; "
+                "set always_scrape_classic_histograms: true in Prometheus' scrape configuration"
+            )
+
+
+def _latest_values(all_series: Iterable[QuerySeries]) -> dict[str, float]:
+    return {_format_labels(series.metric): series.values[-1][1] for series in all_series}
+
+
+def _meaningful_labels(config: ServiceCounters) -> list[str]:
+    """Return the labels that decide a request's component and outcome."""
+    matchers = (*parse_matchers(config.bad), *parse_matchers(config.excluded or ""))
+    return sorted({matcher.label for matcher in matchers} | ({config.part} if config.part else set()))
+
+
+def _builds(build_infos: Iterable[QuerySeries], label: str) -> _Builds:
+    builds: dict[tuple[str | None, ...], list[tuple[float, str]]] = {}
+    for series in build_infos:
+        samples = [(at, series.metric.get(label, "")) for at, value in series.values if value > 0]
+        builds.setdefault(process_of(series.metric), []).extend(samples)
+    return {process: sorted(samples) for process, samples in builds.items() if samples}
+
+
+def _version_at(builds: list[tuple[float, str]], at: float) -> str:
+    return next((version for built_at, version in reversed(builds) if built_at <= at), "")
+
+
+def _with_known_build(tracks: list[Track], builds: _Builds) -> list[Track]:
+    """Leave out the recent samples whose build info has not arrived yet. They may be a new version's first failures."""
+    if not builds:
+        return tracks
+    overdue = max((track.samples[-1][0] for track in tracks), default=0.0) - REPLICA_SKEW_SECONDS
+    known = []
+    for track in tracks:
+        process_builds = builds.get(process_of(track.labels))
+        until = max(process_builds[-1][0], overdue) if process_builds else inf
+        if track.samples[-1][0] <= until:
+            known.append(track)
+        elif samples := [sample for sample in track.samples if sample[0] <= until]:
+            known.append(track._replace(samples=samples))
+    return known
+
+
+def _format_labels(labels: Mapping[str, str]) -> str:
+    """Format labels as on a metrics page, without the metric's name."""
+    return "{" + ",".join([f'{name}="{_escape(labels[name])}"' for name in sorted(labels) if name != "__name__"]) + "}"
+
+
+def _escape(value: str) -> str:
+    return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")

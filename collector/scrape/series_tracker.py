@@ -1,0 +1,186 @@
+"""Follow each series in Prometheus' responses by its own samples, to compute its increases (pure).
+
+Remote write delivers one scrape in several batches, so a response may hold only part of it. The samples of a single
+series do arrive in order. Each series therefore has its own baseline, and late samples count when they arrive.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from math import inf, isfinite
+from typing import NamedTuple
+
+from collector.scrape.prometheus_response import QuerySeries
+
+PROCESS_LABELS = ("cluster", "namespace", "pod", "job", "instance")
+"""Samples that agree in these labels and in their timestamp come from the same scrape of one process."""
+FORGET_AFTER_SECONDS = 3600.0
+"""A series whose last sample is this much older than the newest of all is forgotten."""
+SAME_SCRAPE_SECONDS = 1.0
+REPLICA_SKEW_SECONDS = 10.0
+"""The samples of two redundant Prometheus servers can be out of order by up to one scrape timeout."""
+
+Values = tuple[float, ...]
+Sample = tuple[float, Values]
+
+
+class Track(NamedTuple):
+    """The samples of one counter, with one value each, or of one histogram, with a value for each of ``bounds``."""
+
+    labels: Mapping[str, str]
+    samples: Sequence[Sample]
+    bounds: tuple[str, ...] = ()
+
+
+class Increase(NamedTuple):
+    """The increase of a track's values up to its sample of time ``at``."""
+
+    track: Track
+    at: float
+    counts: Sequence[int]
+
+
+class _Baseline(NamedTuple):
+    """A series' last counted sample. ``first`` is its first sample, while that may yet prove to be an increase."""
+
+    at: float
+    values: Values
+    bounds: tuple[str, ...]
+    first: Sample | None = None
+
+
+@dataclass(slots=True)
+class Progress:
+    """The increases in one response, and the baselines that apply once they are stored."""
+
+    newest: float
+    increases: list[Increase] = field(default_factory=list)
+    baselines: dict[str, _Baseline] = field(default_factory=dict)
+
+
+def process_of(labels: Mapping[str, str]) -> tuple[str | None, ...]:
+    """Return the labels that name the scraped process."""
+    return tuple(map(labels.get, PROCESS_LABELS))
+
+
+def counter_tracks(counters: Iterable[QuerySeries]) -> Iterator[Track]:
+    """Yield a track for each counter that has a valid sample."""
+    for series in counters:
+        if samples := [(at, (value,)) for at, value in series.values if 0 <= value < inf]:
+            yield Track(series.metric, samples)
+
+
+def histogram_tracks(buckets: Iterable[QuerySeries]) -> Iterator[Track]:
+    """Yield a track for each histogram, with the scrapes of which all buckets have arrived.
+
+    Counted apart, a late bucket would make fast requests look slow. Which buckets a histogram has is known only once a
+    second scrape has arrived.
+    """
+    histograms: dict[frozenset[tuple[str, str]], dict[str, dict[float, float]]] = {}
+    for series in buckets:
+        if "le" in series.metric:
+            labels = frozenset(item for item in series.metric.items() if item[0] != "le")
+            samples = {at: value for at, value in series.values if isfinite(value)}
+            histograms.setdefault(labels, {})[series.metric["le"]] = samples
+    for labels, by_bound in histograms.items():
+        bounds = tuple(sorted(by_bound))
+        times = sorted(set.intersection(*map(set, by_bound.values())))
+        if len(times) > 1:
+            yield Track(dict(labels), [(at, tuple(by_bound[bound][at] for bound in bounds)) for at in times], bounds)
+
+
+class SeriesTracker:
+    """The baselines of all series of one query. All times are those of Prometheus' samples."""
+
+    def __init__(self, replica_labels: Collection[str] = ()) -> None:
+        """``replica_labels`` only distinguish the servers of a high-availability pair, whose series count once."""
+        self._ignored_labels = frozenset(("__name__", *replica_labels))
+        self._baselines: dict[str, _Baseline] = {}
+        self._began_at = inf
+        """The newest sample of the first response. Requests up to then are history."""
+        self.newest = 0.0
+
+    def advance(self, tracks: Sequence[Track], *, is_complete: bool = True) -> Progress:
+        """Return the increases since the last commit. An incomplete response cannot prove that a series is new."""
+        progress = Progress(max((track.samples[-1][0] for track in tracks), default=0.0))
+        began_at = progress.newest if self._began_at == inf else self._began_at
+        unproven: dict[str, Track] = {}
+        for track in tracks:
+            key = self._identity(track)
+            baseline = progress.baselines.get(key) or self._baselines.get(key)
+            if baseline is None:
+                baseline = _first_baseline(track, began_at)
+            elif baseline.bounds != track.bounds:
+                baseline = _Baseline(*track.samples[-1], track.bounds)
+            progress.baselines[key] = _follow(track, baseline, began_at, progress.increases)
+            if baseline.first and baseline.first[0] == track.samples[0][0]:
+                unproven[key] = track
+        if unproven and is_complete:
+            _count_new_series(unproven, tracks, progress)
+        return progress
+
+    def commit(self, progress: Progress) -> None:
+        """Adopt the baselines of a response whose increases are stored."""
+        if not progress.baselines:
+            return
+        if self._began_at == inf:
+            self._began_at = progress.newest
+        self.newest = progress.newest
+        cutoff = progress.newest - FORGET_AFTER_SECONDS
+        self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.at > cutoff}
+        self._baselines.update(progress.baselines)
+
+    def _identity(self, track: Track) -> str:
+        labels = [f"{name}\0{value}" for name, value in track.labels.items() if name not in self._ignored_labels]
+        return "\0".join(["histogram" if track.bounds else "counter", *sorted(labels)])
+
+
+def _first_baseline(track: Track, began_at: float) -> _Baseline:
+    """Return the baseline of an unknown series: its last sample before counting began, or else its first."""
+    history = [sample for sample in track.samples if sample[0] <= began_at]
+    if history:
+        return _Baseline(*history[-1], track.bounds)
+    return _Baseline(*track.samples[0], track.bounds, first=track.samples[0])
+
+
+def _follow(track: Track, baseline: _Baseline, began_at: float, increases: list[Increase]) -> _Baseline:
+    """Append the increases of the samples after the baseline, and return the new baseline."""
+    if track.samples[-1][0] <= baseline.at:
+        return baseline
+    counted_at, counted = baseline.at, baseline.values
+    for index, (at, values) in enumerate(track.samples):
+        if at <= counted_at:
+            continue
+        if _has_dropped(counted, values):
+            kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][1], values)
+            if at - counted_at < (REPLICA_SKEW_SECONDS if kept_rising else SAME_SCRAPE_SECONDS):
+                continue  # no restart: the other server of a pair is slightly behind
+            counted = (0.0,) * len(values)
+        if values != counted and at > began_at:
+            counts = [int(value) - int(before) for before, value in zip(counted, values, strict=True)]
+            increases.append(Increase(track, at, counts))
+        counted_at, counted = at, values
+    return _Baseline(counted_at, counted, baseline.bounds, baseline.first)
+
+
+def _has_dropped(before: Values, after: Values) -> bool:
+    return any(map(float.__lt__, after, before))
+
+
+def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], progress: Progress) -> None:
+    """Count the first sample of each series that provably began at zero, such as a route's first failures.
+
+    The proof is another series of the same scrape that also has an earlier sample: the process was scraped before, and
+    did not have this series then. A process that is newly discovered or relabelled has no such series.
+    """
+    processes = {process_of(track.labels) for track in candidates.values()}
+    repeated_scrapes = {
+        (process, at)
+        for track in tracks
+        if (process := process_of(track.labels)) in processes
+        for at, _ in track.samples[1:]
+    }
+    for key, track in candidates.items():
+        at, values = track.samples[0]
+        if (process_of(track.labels), at) in repeated_scrapes:
+            progress.increases.append(Increase(track, at, [int(value) for value in values]))
+            progress.baselines[key] = progress.baselines[key]._replace(first=None)

@@ -1,0 +1,53 @@
+"""Write samples of the past to a real Prometheus or VictoriaMetrics, and query them as if it were that time."""
+
+import struct
+from collections.abc import Iterable, Mapping
+
+import aiohttp
+import pyarrow as pa
+
+from collector.scrape.fetching import fetch_url
+from collector.scrape.server import ScrapedServer, ScrapeResult
+from tests.collector.receivers import RealReceiver, VictoriaMetrics
+
+StoredSeries = tuple[Mapping[str, str], Mapping[int, float]]
+"""Labels, and values by epoch second."""
+
+
+def _varint(number: int) -> bytes:
+    encoded = bytearray()
+    while number > 0x7F:
+        encoded.append(number & 0x7F | 0x80)
+        number >>= 7
+    return bytes((*encoded, number))
+
+
+def _message(field: int, body: bytes) -> bytes:
+    return bytes((field << 3 | 2,)) + _varint(len(body)) + body
+
+
+def _encode(labels: Mapping[str, str], samples: Mapping[int, float]) -> bytes:
+    pairs = (_message(1, _message(1, name.encode()) + _message(2, labels[name].encode())) for name in sorted(labels))
+    points = (_message(2, struct.pack("<BdB", 9, value, 16) + _varint(at * 1000)) for at, value in samples.items())
+    return _message(1, b"".join((*pairs, *points)))
+
+
+async def store(receiver: RealReceiver, session: aiohttp.ClientSession, series: Iterable[StoredSeries]) -> None:
+    """Send one remote-write request."""
+    body = pa.compress(b"".join(_encode(*one) for one in series), codec="snappy", asbytes=True)
+    async with session.post(receiver.url, data=body, headers={"Content-Encoding": "snappy"}) as response:
+        assert response.status == 204, await response.text()
+    if isinstance(receiver, VictoriaMetrics):
+        async with session.get(f"{receiver.base}/internal/force_flush"):
+            pass
+
+
+async def scrape_at(server: ScrapedServer, session: aiohttp.ClientSession, at: int) -> ScrapeResult:
+    """Scrape the server as of the time ``at``, and commit the result."""
+    if not server.url:
+        return ScrapeResult()
+    url = server.url if "&time=" in server.url else f"{server.url}&time={at}"
+    text, _ = await fetch_url(url, server.headers, None, session, server.limits)
+    result = server.read(text, at)
+    result.commit()
+    return result
