@@ -64,6 +64,13 @@ WORDING = {
         "Its work pauses until it runs again.",
         "read the error in the log of fivenines, and report it if the cause is not on your machine",
     ),
+    TroubleKind.REPLICAS_INDISTINCT: Wording(
+        "counting of requests",
+        "replicas behind one address cannot be told apart",
+        "Their requests are not counted. An outage could go unnoticed.",
+        "list each replica's own address under counters.scrape, or use counters.prometheus",
+        "counted again",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

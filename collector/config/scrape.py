@@ -100,6 +100,9 @@ class CountedRequests(BaseModel):
     duration: Annotated[str, AfterValidator(_validate_histogram_name)] | None = Field(
         None, description="The histogram of the requests' durations, such as shop_request_seconds."
     )
+    duration_unit: Literal["s", "ms", "us", "ns"] | None = Field(
+        None, description="The unit of the histogram's bounds, if its name does not say it."
+    )
     build_info: Annotated[str, AfterValidator(_validate_metric_name)] | None = Field(
         None, description="The metric that has the server's software version in a label, such as shop_build_info."
     )

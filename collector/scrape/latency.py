@@ -1,20 +1,43 @@
 """Convert the increase of a Prometheus histogram to the fixed latency buckets that the collector stores (pure)."""
 
-from collections.abc import Mapping
+import re
+from bisect import bisect_right
+from collections.abc import Iterable, Mapping
+from math import inf
 
-from collector.customers.vocabulary import bucket_of
+from collector.config.scrape import CountedRequests
 from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+
+_UNITS_MS = {"s": 1000.0, "ms": 1.0, "us": 0.001, "ns": 0.000001}
+_UNIT_BY_NAME = {
+    r".*_seconds(_.*)?": "s",
+    r".*_(milliseconds|millis|ms)(_.*)?|envoy_.*_time": "ms",
+    r".*_(microseconds|micros|us)": "us",
+    r".*_(nanoseconds|nanos|ns)": "ns",
+}
+_SECONDS_BOUND_MAX = 1000
+"""A histogram whose name has no unit is taken to be in seconds, as is usual, only if its bounds stay below this."""
+
+
+def unit_ms(counters: CountedRequests, bounds: Iterable[float]) -> float | None:
+    """Return the milliseconds in one unit of the histogram that has these bounds, or None if the unit is unknown."""
+    named = (unit for pattern, unit in _UNIT_BY_NAME.items() if re.fullmatch(pattern, counters.duration or ""))
+    if unit := counters.duration_unit or next(named, None):
+        return _UNITS_MS[unit]
+    return None if any(_SECONDS_BOUND_MAX <= bound < inf for bound in bounds) else _UNITS_MS["s"]
 
 
 def to_ledger_buckets(cumulative: Mapping[float, int]) -> tuple[int, ...]:
     """Return the number of requests in each of the collector's latency buckets.
 
-    ``cumulative`` maps each upper bound of the Prometheus histogram, in milliseconds, to the number of requests that
-    took at most that long. If one Prometheus bucket spans several of the collector's buckets, its requests are put in
-    the slowest of them.
+    ``cumulative`` maps upper bounds of the Prometheus histogram, in milliseconds, to the number of requests that took
+    at most that long. It must include the bounds without requests. If one Prometheus bucket spans several of the
+    collector's, its requests are put in the fastest of them, so that a request counts as slow only if it surely was.
     """
-    buckets, already_counted = [0] * BUCKETS, 0
-    for bound, count in sorted(cumulative.items()):
-        buckets[bucket_of(bound)] += max(0, count - already_counted)
-        already_counted = max(already_counted, count)
+    buckets, already_counted, lower_bound = [0] * BUCKETS, 0, 0.0
+    for bound in sorted(cumulative):
+        count = max(already_counted, cumulative[bound])
+        buckets[bisect_right(LATENCY_BOUNDS_MS, round(lower_bound, 6))] += count - already_counted
+        already_counted, lower_bound = count, bound
     return tuple(buckets)

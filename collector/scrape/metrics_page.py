@@ -8,11 +8,12 @@ the program calls the counter.
 
 import re
 from functools import lru_cache
+from math import isfinite
 
 from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError
 from collector.scrape.processes import ProcessSnapshot
 
-START = "process_start_time_seconds"
+START, CPU = "process_start_time_seconds", "process_cpu_seconds_total"
 _LABELS = r'\{((?:[^"}\n]++|"(?:[^"\\\n]++|\\.)*+")*+)\}[ \t]*'
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)[ \t]*=[ \t]*"((?:[^"\\]|\\.)*)"')
 
@@ -32,14 +33,19 @@ def read(text: str, counter: str, histogram: str | None = None, build_info: str 
 
     Raises :class:`~collector.scrape.exposition.NotMetricsError`.
     """
-    samples = _parse_samples(text, counter, bucket_sample_name(histogram), build_info or "")
-    started = samples.get(START, {}).get("{}", 0.0)
+    samples = _parse_samples(text, counter, bucket_sample_name(histogram), build_info or "", CPU)
+    starts = {labels: value for labels, value in samples.get(START, {}).items() if isfinite(value)}
     counters: dict[str, float] = next((samples[name] for name in counter_names(counter) if name in samples), {})
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} samples of {counter}, at most {SAMPLES_MAX}")
     build = next((labels for labels, value in samples.get(build_info or "", {}).items() if value), "{}")
     return ProcessSnapshot(
-        f"{started:.3f}", counters, samples.get(bucket_sample_name(histogram), {}), started, build=build
+        start_labels="".join(sorted(starts)),
+        counters=counters,
+        buckets=samples.get(bucket_sample_name(histogram), {}),
+        started_at=round(min(starts.values(), default=0.0), 3),
+        cpu_seconds=sum(samples.get(CPU, {}).values()),
+        build=build,
     )
 
 
@@ -65,6 +71,12 @@ def list_counters(text: str) -> list[str]:
 def canonical_labels(labels: str) -> str:
     """Normalise a label set, sorted and without spaces: ``{code="200",route="/"}``."""
     return "{" + ",".join([f'{name}="{value}"' for name, value in sorted(_LABEL.findall(labels))]) + "}"
+
+
+@lru_cache(maxsize=2 * SAMPLES_MAX)
+def without_bound(bucket: str) -> str:
+    """Return the labels that all buckets of one histogram share, given one bucket's canonical labels."""
+    return re.sub(r'(?<=[{,])le="[^"]*"', "", bucket)
 
 
 def parse_number(text: str) -> float:

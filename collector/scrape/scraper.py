@@ -22,10 +22,14 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.prometheus_server import PrometheusServer
+from collector.scrape.reading import read_confirmed
+from collector.scrape.replicas import INDISTINCT
 from collector.scrape.server import ScrapedServer, ScrapeResult
 from collector.scrape.service_server import ServiceServer
 from collector.scrape.store_server import StoreServer
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.series import TargetState
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("collector")
 
@@ -113,6 +117,10 @@ class Scraper:
         target = server.target
         if result.problem:
             self._gaps.record(target, result.problem, at)
+        if result.problem == INDISTINCT:
+            TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, f"server {target.name}", result.detail)
+        elif not result.problem and target.role == "server":
+            TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, f"server {target.name}")
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)
@@ -135,7 +143,7 @@ class Scraper:
             at = self._clock()
             if self._is_frozen(server.target.name, date, at):
                 return ScrapeResult(problem="stale_page"), at
-            return server.read(text, at), at
+            return await read_confirmed(server, text, at, session), at
         except ScrapeError as failure:
             return ScrapeResult(problem=failure.problem, detail=str(failure)), self._clock()
         except NotMetricsError as error:

@@ -1,6 +1,6 @@
 """The interface between the scraper and each kind of server, and the result of one scrape (pure)."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -17,6 +17,9 @@ class ScrapeResult:
 
     Call ``commit`` once the readings are stored, to make this scrape the baseline for the next one. If it is not
     called, the next scrape is compared with the old baseline, and so includes these requests again.
+
+    If ``confirm`` is set, the page may be another replica's. Fetch several more at once, and use the result that
+    ``confirm`` gives for them instead.
     """
 
     readings: tuple[Reading, ...] = ()
@@ -25,6 +28,7 @@ class ScrapeResult:
     problem: str = ""
     detail: str = ""
     commit: Callable[[], None] = lambda: None
+    confirm: "Callable[[Sequence[str]], ScrapeResult] | None" = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,18 +6,21 @@ collector's database.
 """
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import match_all, parse_matchers, parse_selector
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape import deltas, metrics_page
-from collector.scrape.exposition import ScrapedPage, labels_of
-from collector.scrape.latency import to_ledger_buckets
-from collector.scrape.metrics_page import parse_number
+from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
+from collector.scrape.latency import to_ledger_buckets, unit_ms
+from collector.scrape.metrics_page import parse_number, without_bound
 from collector.scrape.parts import ServiceComponents
-from collector.scrape.processes import ProcessSnapshot, ProcessTracker
+from collector.scrape.processes import ProcessSnapshot
+from collector.scrape.replicas import INDISTINCT, Replicas
 from collector.scrape.server import PAGE_LIMITS, ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
@@ -37,8 +40,7 @@ class ServiceServer:
             parse_matchers(counters.bad),
             parse_matchers(counters.excluded or ""),
         )
-        self._unit_ms = 1.0 if (counters.duration or "").endswith(("_milliseconds", "_ms")) else 1000.0
-        self._processes = ProcessTracker()
+        self._replicas = Replicas()
         self._versions = VersionLimiter()
 
     @property
@@ -48,19 +50,39 @@ class ServiceServer:
 
     @property
     def headers(self) -> Mapping[str, str]:
-        """Headers that request the older text format. OpenMetrics is longer and adds nothing that is counted."""
-        return {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip"}
+        """Headers that request the older text format, since OpenMetrics is longer and adds nothing that is counted.
+
+        Each page gets a new connection, because many load balancers choose a replica only once per connection.
+        """
+        return {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip", "Connection": "close"}
 
     def read(self, text: str, at: float) -> ScrapeResult:
         """Return each component's increase since the last scrape, or a problem if the counter or a label is missing."""
-        processes = self._parse_processes(text)
-        commit = partial(self._processes.commit, processes, at)
-        samples = [sample for process in processes for sample in process.counters]
-        if not samples and not metrics_page.is_idle(text, self._counter_name):
+        (process,) = self._parse_processes(text)
+        result = self._count(process, text, at)
+        if self._replicas.is_in_doubt(process):
+            return replace(result, confirm=partial(self._confirm, process, text, at))
+        return result
+
+    def _confirm(self, process: ProcessSnapshot, text: str, at: float, later_texts: Sequence[str]) -> ScrapeResult:
+        """Count a page in the light of those that were fetched right after it."""
+        burst = [process]
+        for later in later_texts:
+            with suppress(NotMetricsError):
+                burst += self._parse_processes(later)
+        self._replicas.learn(burst, at)
+        return self._count(process, text, at)
+
+    def _count(self, process: ProcessSnapshot, text: str, at: float) -> ScrapeResult:
+        commit = partial(self._replicas.commit, process, at)
+        if self._replicas.is_indistinct(process):
+            detail = "several processes respond, with the same process_start_time_seconds, none, or ever another"
+            return ScrapeResult(problem=INDISTINCT, detail=detail, commit=commit)
+        if not process.counters and not metrics_page.is_idle(text, self._counter_name):
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
-        if samples and (missing := self.missing_labels(samples)):
+        if process.counters and (missing := self.missing_labels(list(process.counters))):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
-        return ScrapeResult(readings=self.readings(self._increases_by_version(processes), at), commit=commit)
+        return ScrapeResult(readings=self.readings(self._increases_by_version(process), at), commit=commit)
 
     def readings(self, increases_by_version: Mapping[str, Mapping[str, int]], at: float) -> tuple[Reading, ...]:
         """Convert the increases of counters and buckets, by software version and label set, to ledger readings."""
@@ -77,16 +99,18 @@ class ServiceServer:
             readings += deltas.to_readings(counts | self._counts_by_series(increases, version), at, latencies)
         return tuple(readings)
 
-    def _increases_by_version(self, processes: list[ProcessSnapshot]) -> Mapping[str, Counter[str]]:
-        """Return the counters' increases, grouped by software version."""
+    def _increases_by_version(self, process: ProcessSnapshot) -> Mapping[str, Mapping[str, int]]:
+        """Return the counters' increases, grouped by software version. A histogram that grew has all its buckets."""
+        increases = self._replicas.increases(process)
+        grown = {without_bound(sample) for sample in increases if sample in process.buckets}
+        increases = {bucket: 0 for bucket in process.buckets if without_bound(bucket) in grown} | increases
         build_info, label = self._config.build_info, self._config.version_label
         if not build_info and not label:
-            return {"": self._processes.increases(processes)}
-        by_version: dict[str, Counter[str]] = {}
-        for process in processes:
-            for sample, increase in self._processes.increases([process]).items():
-                version = labels_of(process.build if build_info else sample).get(label or "version", "")
-                by_version.setdefault(version, Counter())[sample] += increase
+            return {"": increases}
+        by_version: dict[str, dict[str, int]] = {}
+        for sample, increase in increases.items():
+            version = labels_of(process.build if build_info else sample).get(label or "version", "")
+            by_version.setdefault(version, {})[sample] = increase
         return by_version
 
     def total(self, text: str) -> dict[Series, dict[Outcome, int]]:
@@ -107,9 +131,9 @@ class ServiceServer:
             }
         )
 
-    def has_histogram(self, text: str) -> bool:
-        """Return True if the response contains the duration histogram."""
-        return any(process.buckets for process in self._parse_processes(text))
+    def buckets(self, text: str) -> list[str]:
+        """Return the label sets of the duration histogram's buckets."""
+        return [bucket for process in self._parse_processes(text) for bucket in process.buckets]
 
     def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         """Parse the response into processes, with only the samples that the ``total`` selector matches."""
@@ -168,9 +192,13 @@ class ServiceServer:
                 and self._outcome(labels) is Outcome.SUCCESS
                 and (table := self._components.table(labels))
             ):
-                bound = parse_number(labels["le"]) * self._unit_ms
+                bound = parse_number(labels["le"])
                 by_series.setdefault(self._series(table, version), Counter())[bound] += increase
-        return {series: to_ledger_buckets(by_bound) for series, by_bound in by_series.items()}
+        return {
+            series: to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()})
+            for series, by_bound in by_series.items()
+            if (unit := unit_ms(self._config, by_bound))
+        }
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:
         if self._excluded_matchers and match_all(self._excluded_matchers, labels):

@@ -4,7 +4,9 @@
 """
 
 import asyncio
+from collections.abc import Mapping
 from difflib import get_close_matches
+from math import inf
 from time import time
 
 import aiohttp
@@ -13,11 +15,14 @@ import msgspec
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import parse_selector
-from collector.scrape.exposition import NotMetricsError
+from collector.scrape.exposition import NotMetricsError, labels_of
 from collector.scrape.fetching import ScrapeError, fetch
-from collector.scrape.metrics_page import list_counters
+from collector.scrape.latency import unit_ms
+from collector.scrape.metrics_page import list_counters, parse_number
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.prometheus_server import PrometheusSurvey
+from collector.scrape.reading import read_confirmed
+from collector.scrape.replicas import INDISTINCT
 from collector.scrape.service_server import ServiceServer
 from fivenines_core.wire.observation import Outcome
 
@@ -35,13 +40,16 @@ class CounterCheckResult(msgspec.Struct, frozen=True):
     problem: str = ""
 
 
-async def check_counters(config: CollectorConfig) -> list[CounterCheckResult]:
-    """Scrape all configured servers concurrently."""
+async def check_counters(
+    config: CollectorConfig, slow_ms: Mapping[str, float] | None = None
+) -> list[CounterCheckResult]:
+    """Scrape all configured servers concurrently. ``slow_ms`` holds the services' latency limits."""
     timeout = aiohttp.ClientTimeout(total=config.scrape_timeout_seconds)
-    async with aiohttp.ClientSession(timeout=timeout, auto_decompress=False) as session:
+    cookies = aiohttp.DummyCookieJar()
+    async with aiohttp.ClientSession(timeout=timeout, cookie_jar=cookies, auto_decompress=False) as session:
         return await asyncio.gather(
             *(
-                _check_server(counters, target, session)
+                _check_server(counters, target, session, (slow_ms or {}).get(counters.service))
                 for counters in config.service_counters
                 for target in counters.targets
             )
@@ -49,19 +57,25 @@ async def check_counters(config: CollectorConfig) -> list[CounterCheckResult]:
 
 
 async def _check_server(
-    counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession
+    counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession, slow_ms: float | None
 ) -> CounterCheckResult:
     name, components = target.name, ServiceComponents(counters)
     server = (PrometheusSurvey if counters.source == "prometheus" else ServiceServer)(counters, target, components)
     try:
         text, _ = await fetch(server, session)
-        parsed = server.read(text, time())
+        is_page = counters.source == "page"
+        parsed = await read_confirmed(server, text, time(), session) if is_page else server.read(text, time())
+        durations, duration_problem = _check_histogram(counters, server, text, slow_ms)
     except ScrapeError as failure:
         return CounterCheckResult(
             name, counters.total, f"{failure.problem}: {failure}".removesuffix(": "), failure.problem
         )
     except NotMetricsError as error:
         return CounterCheckResult(name, counters.total, f"not_metrics: {error}", "not_metrics")
+    if parsed.problem == INDISTINCT:
+        remedy = "list each replica's own address under scrape, or use prometheus"
+        message = f"replicas cannot be told apart: {parsed.detail}; {remedy}"
+        return CounterCheckResult(name, counters.total, message, parsed.problem)
     if parsed.problem == "no_such_counter":
         return CounterCheckResult(
             name,
@@ -74,14 +88,42 @@ async def _check_server(
         return CounterCheckResult(
             name, counters.total, f"the counter has no label {parsed.detail}; it has {labels}", parsed.problem
         )
-    if counters.duration and server.labels(text) and not server.has_histogram(text):
-        return CounterCheckResult(
-            name, counters.total, f"there is no histogram {counters.duration}", "no_such_histogram"
+    if duration_problem:
+        return CounterCheckResult(name, counters.total, durations, duration_problem)
+    totals = _format_totals([item for counts in server.total(text).values() for item in counts.items()])
+    requests = ", ".join(filter(None, (components.description, *totals)))
+    return CounterCheckResult(name, counters.total, "; ".join(filter(None, (requests, durations))))
+
+
+def _check_histogram(
+    counters: ServiceCounters, server: ServiceServer, text: str, slow_ms: float | None
+) -> tuple[str, str]:
+    """Return a description of the duration histogram or of its problem, and the problem's code or ""."""
+    if not counters.duration or not server.labels(text):
+        return "", ""
+    if not (buckets := server.buckets(text)):
+        return f"there is no histogram {counters.duration}", "no_such_histogram"
+    if missing := server.missing_labels(buckets):
+        remedy = "add the label, or remove duration"
+        return f"the histogram {counters.duration} has no label {', '.join(missing)}; {remedy}", "no_such_label"
+    bounds = sorted({parse_number(labels_of(bucket).get("le", "inf")) for bucket in buckets} - {inf})
+    if (unit := unit_ms(counters, bounds)) is None:
+        return (
+            f"the unit of {counters.duration} is unknown (bounds {_format_bounds(bounds)}); set duration_unit: ms or s",
+            "unknown_unit",
         )
-    outcome_counts = [item for counts in server.total(text).values() for item in counts.items()]
-    return CounterCheckResult(
-        name, counters.total, ", ".join(filter(None, (components.description, *_format_totals(outcome_counts))))
-    )
+    unit_name = {1000: "s", 1: "ms", 0.001: "us"}.get(unit, "ns")
+    description = f"durations with bounds {_format_bounds(bounds)} {unit_name}"
+    if slow_ms is None:
+        return description, ""
+    above = [bound_ms for bound in bounds if (bound_ms := round(bound * unit, 6)) >= slow_ms]
+    if not above:
+        return f"{description}: no request can count as slow; add a bound at {slow_ms:g} ms", "no_such_bound"
+    return f"{description}, slow above {above[0]:g} ms", ""
+
+
+def _format_bounds(bounds: list[float]) -> str:
+    return ", ".join(f"{bound:.10g}" for bound in bounds)
 
 
 def _suggest_counters(counters: ServiceCounters, text: str) -> str:

@@ -86,7 +86,7 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
     checks, tables, counters = await asyncio.gather(
         run_configured_checks(config),
         check_tables(config.canary.share_of(*config.own_zones)),
-        check_counters(config.collector),
+        check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
     )
     return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by), check_jobs(config))
 

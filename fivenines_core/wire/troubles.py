@@ -16,6 +16,7 @@ class TroubleKind(StrEnum):
     EVALUATION_FAILED = "evaluation_failed"
     ENGINE_NAME_TAKEN = "engine_name_taken"
     COMPONENT_FAILED = "component_failed"
+    REPLICAS_INDISTINCT = "replicas_indistinct"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 

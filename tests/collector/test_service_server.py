@@ -175,10 +175,10 @@ def durations(name: str, unit: float, **counts: int) -> str:
 
 @pytest.mark.parametrize(("name", "unit"), [("shop_request_seconds", 1), ("shop_request_duration_milliseconds", 1000)])
 def test_durations_of_successes_are_in_the_ledgers_buckets(name: str, unit: float) -> None:
-    """A bucket that covers several of the ledger's counts for the slowest; failures are left out."""
+    """A bucket that covers several of the ledger's counts for the fastest; failures are left out."""
     ledger = Ledger(duration=name)
     ledger.read(page({("/a", 200): 4}) + durations(name, unit, c200=1))
     (reading,) = ledger.read(page({("/a", 200): 12, ("/a", 500): 4}) + durations(name, unit, c200=3, c500=1)).readings
     assert {bound: count for bound, count in zip((*LATENCY_BOUNDS_MS, "more"), reading.latency, strict=True) if count} == {
-        100: 2, 500: 4, "more": 2,
+        1: 2, 200: 2, 500: 2, 1000: 2,
     }  # fmt: skip

@@ -1,0 +1,145 @@
+"""Tell apart the replicas whose metrics pages share one address, and keep a baseline for each (pure).
+
+A load balancer lets its replicas respond in turn, and only the start time on a page shows whose it is. That time may be
+missing, shared by two replicas, or waver in one. One process's counters never fall, however. So whenever a page is in
+doubt, the scraper fetches several more at once (a *burst*), and their order shows what the start times are worth.
+"""
+
+from collections.abc import Sequence
+from itertools import pairwise
+from math import inf
+from typing import NamedTuple
+
+from collector.scrape import deltas
+from collector.scrape.exposition import ScrapedPage
+from collector.scrape.processes import ProcessSnapshot, StartTime
+
+INDISTINCT = "replicas_cannot_be_told_apart"
+BURST_PAGES = 12
+"""Two replicas that respond at random escape a burst of this many pages three times in a thousand."""
+STEADY_PAGES = 30
+"""After replicas were confused, counting resumes when no counter has fallen for this many pages."""
+STRANGERS_MAX = 10
+"""If this many pages in a row have a new start time, the start time identifies nothing."""
+GONE_AFTER_SECONDS = 60.0
+"""Counting also resumes when the confused replicas have not responded for this long, as after a deployment."""
+FORGET_AFTER_SECONDS = 3600.0
+"""A replica that has not responded for this long is forgotten."""
+
+
+class _Replica(NamedTuple):
+    """``baseline`` also has the series that ``page``, the last one stored, lacks."""
+
+    baseline: ScrapedPage
+    page: ProcessSnapshot
+    seen_at: float
+    pages_to_skip: int = 0
+    """Above 0 if several processes have shown this start time."""
+
+
+class Replicas:
+    """The replicas behind one address, by start time."""
+
+    def __init__(self) -> None:
+        self._known: dict[StartTime, _Replica] = {}
+        self._aliases: dict[StartTime, StartTime] = {}
+        """For each value of a wavering start time, the one under which its process is known."""
+        self._last_scrape_at = inf
+        self._strangers = 0
+
+    def is_indistinct(self, page: ProcessSnapshot) -> bool:
+        """Return True if the page may be another replica's than its baseline, so that nothing can be counted."""
+        replica = self._replica_of(page)
+        recent = self._last_scrape_at - GONE_AFTER_SECONDS
+        if any(known.pages_to_skip and (known is replica or known.seen_at > recent) for known in self._known.values()):
+            return True
+        return self._strangers >= STRANGERS_MAX if replica is None else _is_another_process(replica.page, page)
+
+    def is_in_doubt(self, page: ProcessSnapshot) -> bool:
+        """Return True if a burst is needed before the page is counted: it is a new replica's, or a counter fell."""
+        replica = self._replica_of(page)
+        return not self.is_indistinct(page) and (replica is None or _has_fallen(replica.page, page))
+
+    def learn(self, pages: Sequence[ProcessSnapshot], at: float) -> None:
+        """Learn the replicas from pages that were fetched one right after the other."""
+        for page in pages:
+            if self._replica_of(page) is None:
+                if same := next((start for start in self._known if self._is_wavering(start, page.start, pages)), None):
+                    self._aliases[page.start] = same
+                else:
+                    self._known[page.start] = _Replica(self._baseline_for(page) or page.counts, page, at)
+        for start in {self._key(page) for page in pages}:
+            if not _never_fall([page for page in pages if self._key(page) == start]):
+                self._known[start] = self._known[start]._replace(seen_at=at, pages_to_skip=STEADY_PAGES)
+        self._last_scrape_at = at
+
+    def increases(self, page: ProcessSnapshot) -> dict[str, int]:
+        """Return each sample's increase since the last stored page of the same replica."""
+        return deltas.increases(self._baseline_for(page), page.counts)
+
+    def commit(self, page: ProcessSnapshot, at: float) -> None:
+        """Make the page its replica's baseline, once its increases are stored."""
+        replica, is_indistinct = self._replica_of(page), self.is_indistinct(page)
+        pages_to_skip = max(0, replica.pages_to_skip - 1) if replica else 0
+        if is_indistinct and replica and _has_fallen(replica.page, page):
+            pages_to_skip = STEADY_PAGES
+        has_history = replica is not None and replica.seen_at < at
+        self._strangers = 0 if has_history else self._strangers + 1
+        baseline = deltas.next_baseline(replica.baseline if replica and not is_indistinct else None, page.counts)
+        self._known[self._key(page)] = _Replica(baseline, page, at, pages_to_skip)
+        if pages_to_skip and self._key(page) in self._aliases.values():
+            del self._known[self._key(page)]  # it did not waver after all: the next burst sees two replicas
+        self._known = {key: known for key, known in self._known.items() if at - known.seen_at < FORGET_AFTER_SECONDS}
+        self._aliases = {alias: key for alias, key in self._aliases.items() if key in self._known}
+        self._last_scrape_at = at
+
+    def _key(self, page: ProcessSnapshot) -> StartTime:
+        return self._aliases.get(page.start, page.start)
+
+    def _replica_of(self, page: ProcessSnapshot) -> _Replica | None:
+        return self._known.get(self._key(page))
+
+    def _is_wavering(self, known: StartTime, new: StartTime, pages: Sequence[ProcessSnapshot]) -> bool:
+        """Return True if both start times seem to be one process's.
+
+        Linux's boot time, from which Go computes the start, wavers by whole seconds. Others subtract the uptime from
+        the clock, which wavers by milliseconds.
+        """
+        distance = abs(known[1] - new[1])
+        is_close = known[0] == new[0] and distance < 2.5 and abs(distance - round(distance)) < 0.005
+        theirs = [page for page in pages if self._key(page) in (known, new)]
+        last = self._known[known].page
+        return is_close and _never_fall(theirs if any(page is last for page in pages) else [last, *theirs])
+
+    def _baseline_for(self, page: ProcessSnapshot) -> ScrapedPage | None:
+        """Return the counts to compare the page with, or None if its values are only a baseline.
+
+        A process that started after the last scrape began at zero. If a known process has none of its previous
+        counters, a label was added to them all, and their values are not new requests.
+        """
+        replica = self._replica_of(page)
+        if replica is None:
+            return ScrapedPage() if page.started_at > self._last_scrape_at else None
+        before = replica.baseline.counters
+        return None if before and before.keys().isdisjoint(page.counts.counters) else replica.baseline
+
+
+def _has_fallen(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:
+    """Return True if a counter is lower or gone. The CPU time tells apart replicas that serve equally many requests."""
+    later = after.counts.counters
+    has_less_cpu = after.cpu_seconds < before.cpu_seconds
+    return has_less_cpu or any(later.get(sample, 0.0) < value for sample, value in before.counts.counters.items())
+
+
+def _never_fall(pages: Sequence[ProcessSnapshot]) -> bool:
+    return not any(_has_fallen(before, after) for before, after in pairwise(pages))
+
+
+def _is_another_process(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:
+    """Return True if most counters fell although nothing suggests a restart.
+
+    After a restart the start time is new. Without a start time, the counters must at least be far lower.
+    """
+    if not deltas.has_restarted(before.counts, after.counts):
+        return False
+    return bool(after.started_at) or 2 * sum(after.counters.values()) > sum(before.counters.values())
