@@ -124,7 +124,9 @@ class EvaluatorState:
     def _is_failing(self, incident: Incident, since: float) -> bool:
         if incident.job:
             return self.jobs.is_failing(incident, since)
-        return not incident.affected or self.checks.is_failing(incident, since)
+        if incident.affected:
+            return self.checks.is_failing(incident, since)
+        return not any(detector.incidents.is_quiet(incident) for detector in self.counter_detectors)
 
     def _burn_severity_of(self, service: str) -> Severity | None:
         """Return the severity of the optional burn-rate rules that a service meets, or None."""

@@ -127,13 +127,17 @@ class FailureExample:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BlastRadius:
-    """The extent of a failure; ``partitions`` is a count, ``share_of_region`` the fraction of all attempts in scope."""
+    """The extent of a failure; ``partitions`` is a count, ``share_of_region`` the fraction of all attempts in scope.
+
+    ``share_of_operations`` is that fraction among the failing operations alone: of all writes, if only writes fail.
+    """
 
     endpoints: tuple[str, ...] = ()
     operations: tuple[str, ...] = ()
     tables: tuple[str, ...] = ()
     partitions: int = 0
     share_of_region: float = 0.0
+    share_of_operations: float = 0.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

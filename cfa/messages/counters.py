@@ -6,18 +6,23 @@ from cfa.messages.store import STORE, operations_text, services_in
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.subject import service_of
 
+SOURCES = {
+    "server": "as counted by its servers",
+    "client": "as counted by customers' SDKs",
+    "both": "and both its servers and customers' SDKs count failures",
+}
+
 
 def describe_counters(situation: Situation) -> Description:
     """Describe failing requests, and say who counted them."""
     incident, services = situation.incident, services_in(situation.incident)
     name, where = situation.names(services), _where(situation)
     is_store, is_masked = services == (STORE,), incident.finding == "masked_by_retries"
-    source = "its servers" if incident.side == "server" else "customers' SDKs"
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
         subject=f"{name}{where}",
         title=f"{name}: {operations_text(incident) if is_store else 'requests'} fail{where}",
-        lead=f"{_counts(situation)} have failed {situation.since}, as counted by {source}.",
+        lead=f"{_counts(situation)} have failed {situation.since}, {SOURCES[incident.side]}.",
         services=services,
         facts=(
             *([Fact("Customers", "their calls succeed after retries")] if is_masked else []),

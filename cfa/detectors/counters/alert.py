@@ -17,7 +17,15 @@ import numpy as np
 
 from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import CounterSet, TickResult
-from cfa.detectors.counters.policy import HOUR, QUIET_SECONDS, TICK_SECONDS
+from cfa.detectors.counters.policy import (
+    HOUR,
+    MIN_CONFIRMING_FAILURES,
+    MIN_CONFIRMING_FRACTION,
+    QUIET_SECONDS,
+    RECENT_SECONDS,
+    SEGMENTS,
+    TICK_SECONDS,
+)
 from cfa.detectors.counters.recovery import last_episode_start
 from cfa.detectors.counters.rowsets import distinct, minus, union
 from cfa.incidents.incident import Incident
@@ -26,6 +34,8 @@ from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
 
 MANY_ROWS = 50_000
+MAX_ROWS_SAMPLED = 100
+"""The number of an alert's rows that are examined one by one; the rest are assumed to be similar."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -151,6 +161,27 @@ class CounterAlert:
             self.spell_at = at
         self.failed_at = at
 
+    def recent_ratio_low(self, counter_set: CounterSet) -> float:
+        """Return the lower confidence bound of the failure ratio in the last :data:`RECENT_SECONDS`."""
+        now = counter_set.at or 0
+        bad, requests = _totals(counter_set, self.rows, now - RECENT_SECONDS, now)
+        return jeffreys_interval(bad, requests)[0] if requests else 0.0
+
+    def is_seen_by_both(self, counter_set: CounterSet) -> bool:
+        """Return whether the other vantage counts failures of these rows too, or did earlier in the incident."""
+        if self.incident is not None and self.incident.side == "both":
+            return True
+        tables, subjects = counter_set.table_index.tables, counter_set.table_index.number_of[1 - self.vantage]
+        rows = [
+            2 * subjects[tables[row // 2]] + row % 2
+            for row in self.rows[:MAX_ROWS_SAMPLED].tolist()
+            if tables[row // 2] in subjects
+        ]
+        if not rows:
+            return False
+        bad, requests = _totals(counter_set, np.array(sorted(rows), np.int64), self.since, self.failed_at)
+        return bad >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * self.failure_ratio * requests)
+
     def burned_fraction(self, counter_set: CounterSet) -> float:
         """Return the fraction of the tables' 30-day budget burned since the change point, at the current rate."""
         rate = (self.good + self.bad) / max(self._elapsed_seconds(counter_set), TICK_SECONDS)
@@ -175,6 +206,13 @@ class CounterAlert:
 
     def _elapsed_seconds(self, counter_set: CounterSet) -> float:
         return (counter_set.at or 0) - self.since
+
+
+def _totals(counter_set: CounterSet, rows: Rows, first: float, last: float) -> tuple[int, int]:
+    """Return the failures and requests of ``rows`` in the slots that begin from ``first`` to ``last``, within an hour."""
+    segments = 1 if (counter_set.at or 0) - first <= SEGMENTS[0].seconds else HOUR + 1
+    slots = [slot for slot in counter_set.tables.rings.recent_slots(rows, segments) if first <= slot[0] <= last]
+    return sum(bad for _, _, bad in slots), sum(good + bad for _, good, bad in slots)
 
 
 def change_point(slots: list[tuple[int, int]], allowed: float) -> int:

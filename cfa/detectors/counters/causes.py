@@ -45,8 +45,10 @@ def _tables_of(incident: Incident) -> tuple[str | None, ...]:
 
 
 def _to_cause(incident: Incident, table: str | None) -> Cause:
+    radius = incident.blast_radius
+    extent = radius.share_of_operations or radius.share_of_region  # older stored incidents have only the latter
     # A failing storage node may lead all partitions of a small table, so it can explain any failure ratio.
-    failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * incident.blast_radius.share_of_region
+    failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * extent
     return Cause(
         id=incident.id,
         began_at=incident.first_failure_at,

@@ -4,6 +4,7 @@ The input is an alert, which lists the failing rows. A row is one table's reads 
 table's index. The alert's vantage says who counted the requests: customers or servers.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from math import log
 
@@ -21,6 +22,7 @@ from cfa.incidents.incident import (
     IncidentEvidence,
     IncidentObservers,
     ServerAssessment,
+    Side,
     once_in_years,
 )
 from cfa.incidents.lifecycle import IncidentDetails
@@ -68,13 +70,14 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
     vantage = VANTAGES[alert.vantage]
     low, high = jeffreys_interval(alert.bad, alert.attempts) if alert.attempts else (0.0, 0.0)
     is_server = vantage is Vantage.SERVER
-    counts_text = f"{alert.bad} of {alert.attempts} requests failed"
+    side: Side = "both" if alert.is_seen_by_both(counter_set) else "server" if is_server else "client"
+    counts_text = f"{alert.bad} of {alert.attempts} requests failed" if is_server else "requests failed too"
     return IncidentDetails(
         scope=alert.scope,
         category="availability" if context.limit_ms is None else "latency",
         finding=context.finding,
         operations=tuple(SIDES[side] for side in sides(alert.rows)) or SIDES,
-        side="server" if is_server else "client",
+        side=side,
         first_failure_at=alert.since,
         summary="; ".join(
             filter(None, (_build_summary(alert, counter_set, context, f"{percent(low)}–{percent(high)}"), context.text))
@@ -94,12 +97,13 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         ),
         witnesses=IncidentObservers(bad=context.hosts),
         servers=ServerAssessment(verdict="bad", detail=f"by their own count {counts_text}")
-        if is_server
+        if side != "client"
         else ServerAssessment(),
         blast_radius=BlastRadius(
             operations=("check",) if service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2], "") else (),
             tables=_worst_tables(alert, counter_set),
-            share_of_region=_traffic_fraction(alert, counter_set),
+            share_of_region=_traffic_fraction(alert, counter_set, range(len(SIDES))),
+            share_of_operations=_traffic_fraction(alert, counter_set, sides(alert.rows)),
         ),
         children=tuple(alert.children),
         slow_ms=context.limit_ms,
@@ -119,9 +123,9 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
     return tuple(counter_set.table_index.tables[subject] for subject in list(subjects)[:MAX_TABLES_NAMED])
 
 
-def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet) -> float:
-    """Return the fraction of the service's requests in the last five minutes that went to the alert's rows."""
-    service = np.arange(2 * alert.vantage, 2 * alert.vantage + 2)
+def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Iterable[int]) -> float:
+    """Return the alert's fraction of the service's requests of the sides ``among``, over the last five minutes."""
+    service = np.array([2 * alert.vantage + side for side in among], np.int64)
     inside, total = (
         sum(int(counts.sum()) for counts in block.rings.window(0, rows)[:2])
         for block, rows in ((counter_set.tables, alert.rows), (counter_set.rollups, service))

@@ -82,6 +82,21 @@ class TableIncidents:
         """The open and recently closed incidents."""
         return [alert.incident for alert in (*self.open, *self.closed) if alert.incident is not None]
 
+    def alert_of(self, incident: Incident) -> CounterAlert | None:
+        """Return the open alert of an incident, or None if it is closed or belongs to another detector."""
+        return next((alert for alert in self.open if alert.incident and alert.incident.id == incident.id), None)
+
+    def ids_of(self, vantage: int) -> set[str]:
+        """Return the ids of the open and recently closed incidents that one vantage's counts opened."""
+        return {
+            alert.incident.id for alert in (*self.open, *self.closed) if alert.incident and alert.vantage == vantage
+        }
+
+    def is_quiet(self, incident: Incident) -> bool:
+        """Return whether an open incident's latest tick looked like a recovery, which may take long to confirm."""
+        alert = self.alert_of(incident)
+        return alert is not None and alert.calm_since is not None
+
     def evaluate(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:
         """Update the alerts from a tick's result, and return the incident events in order."""
         events: list[IncidentEvent] = []

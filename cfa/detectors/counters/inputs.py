@@ -28,8 +28,8 @@ Customers use some routers and partitions more than others.
 class Cause(msgspec.Struct, frozen=True, kw_only=True):
     """An incident that has paged and may explain table failures.
 
-    ``share`` is the fraction of the region's requests that fail because of it. ``table`` is set if the incident affects
-    only that table or service.
+    ``share`` is the fraction of the region's requests of its ``operations`` that fail because of it. ``table`` is set if
+    the incident affects only that table or service.
     """
 
     id: str

@@ -34,7 +34,9 @@ class CounterTriage:
 
     def __init__(self, region: str, incidents: TableIncidents, group_of: Callable[[str], str]) -> None:
         self._region, self._incidents, self._group_of = region, incidents, group_of
-        self.triage = Triage(self._expand_scope, self._explaining_ids)
+        self.triage = Triage(
+            self._expand_scope, self._explaining_ids, lambda incident, _: not incidents.is_quiet(incident)
+        )
         self.causes: tuple[Cause, ...] = ()
         """The incidents from other detectors that had paged as of the last tick."""
         self._actions_to_replay: deque[tuple[RecordedAction, float]] = deque()
@@ -49,12 +51,14 @@ class CounterTriage:
     def _explaining_ids(self, incident: Incident, at: float) -> Iterable[str]:
         """Return the ids of the paged incidents that explain ``incident``.
 
-        A canary incident can explain it. So can a server-side incident if ``incident`` is client-side, and vice versa.
+        A canary incident can explain it. So can one from the servers' counts if it is from the customers', or vice versa.
         """
+        alert = self._incidents.alert_of(incident)
+        other_ids = self._incidents.ids_of(1 - alert.vantage) if alert else set()
         others = (
             triaged.view(triaged.incident)
             for triaged in self.triage.incidents.values()
-            if triaged.incident.side != incident.side
+            if triaged.incident.id in other_ids
         )
         return [cause.id for cause in (*self.causes, *causes_of(others, at)) if cause.explains(incident)]
 

@@ -102,6 +102,11 @@ PAUSES_VANISHED = 5
 """With sparse traffic, the time without requests must also be this many times the average gap between requests."""
 RETURN_SECONDS = 300.0
 """A scope that fails again within this time after closing counts as a return."""
+RECENT_SECONDS = 60
+"""The period whose counts show that a long, mild failure has become worse than its cause explains."""
+MIN_CONFIRMING_FAILURES = 3
+MIN_CONFIRMING_FRACTION = 0.25
+"""The other vantage sees a failure too if it counts that many failures, at this fraction of the failure ratio or more."""
 REFRESH_SECONDS = 60.0
 """The interval at which an open incident's statistics are recorded again."""
 MAX_TABLES_NAMED = 50

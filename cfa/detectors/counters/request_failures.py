@@ -22,7 +22,7 @@ import msgspec
 import numpy as np
 
 from cfa.config.policy import CUSTOMER_VOTES, EPISODE_GAP_SECONDS
-from cfa.detectors.counters.alert import CounterAlert
+from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.describe import AlertContext
@@ -47,8 +47,6 @@ An SDK call fails only if all its retries fail. Retries hide the failure if call
 single requests do. The comparison uses the upper confidence bound of the calls' failure ratio.
 """
 ONE_CUSTOMER_ALONE = "one_customer_alone"
-MAX_ROWS_SAMPLED = 100
-"""The number of an alert's rows whose reporters are examined; the rest are assumed to be similar."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -193,16 +191,22 @@ class RequestFailureDetector:
 
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
-        alerts = (alert for alert in self.incidents.open if alert.incident and alert.incident.id == incident.id)
-        return [cause for alert in alerts for cause in self._cause_ids(alert, incident, at)]
+        alert = self.incidents.alert_of(incident)
+        return self._cause_ids(alert, incident, at) if alert else []
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain the alert's current run of failures.
 
-        Failures from before a pause are not considered, because they may have had another cause.
+        Failures from before a pause are not considered, because they may have had another cause. The last minute is
+        considered on its own too, so that hours of explained failures do not dilute a new and worse fault.
         """
-        incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
-        own_ids = {own.id for own in self.incidents.all_incidents if own.side == incident.side}
+        ratio_low = max(incident.evidence.share_low, alert.recent_ratio_low(self.counter_set))
+        incident = replace(
+            incident,
+            first_failure_at=max(incident.first_failure_at, alert.spell_at),
+            evidence=replace(incident.evidence, share_low=ratio_low),
+        )
+        own_ids = self.incidents.ids_of(alert.vantage)
         others = (
             triaged.view(triaged.incident)
             for triaged in self._triage.incidents.values()

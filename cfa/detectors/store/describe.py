@@ -218,13 +218,16 @@ def blast_radius(alert: ProbeAlert, context: EvaluationContext) -> BlastRadius:
     rows = rows.compress(~rows["confirm"])
     inside = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
     weight = rows["good"] + rows["bad"]
-    total = int(weight.sum())
+    total, in_scope = int(weight.sum()), int(weight[inside].sum())
+    failing_sides = [SIDES.index(side) for side in operations_of(alert, context)]
+    of_operations = int(weight[np.isin(context.cube.side.take(rows["place"]), failing_sides)].sum())
     return BlastRadius(
         endpoints=_sorted_names(p.endpoint for p in paths),
         operations=_sorted_names(p.operation for p in paths),
         tables=_sorted_names(p.table for p in paths),
         partitions=len({(p.table, p.partition) for p in paths if p.partition}),
-        share_of_region=round(int(weight[inside].sum()) / total, 4) if total else 0.0,
+        share_of_region=round(in_scope / total, 4) if total else 0.0,
+        share_of_operations=round(min(1.0, in_scope / of_operations), 4) if of_operations else 0.0,
     )
 
 
