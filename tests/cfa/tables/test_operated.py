@@ -219,3 +219,10 @@ async def test_what_an_earlier_life_opened_is_nobody_elses_to_end_before_it_is_r
         (none, (opened,)) = await life("tables", store, entries[:15])
         again, after = await life("another", store, entries[:15])
     assert (none, again, after) == ([], [opened], [opened])
+
+
+async def test_a_silence_that_ends_after_the_last_failure_releases_no_page(tmp_path: Path) -> None:
+    """The failures end at 90 s, and the incident stays open until the recovery is certain."""
+    found = await lived(tmp_path, (0, *silence("s-1", BEGIN + 95.0, table="orders-7")))
+    assert told(found) == []
+    assert found["incidents"][0]["closed_at"] > BEGIN + 100.0
