@@ -22,9 +22,11 @@ _SECONDS_BOUND_MAX = 1000
 
 def unit_ms(counters: CountedRequests, bounds: Iterable[float]) -> float | None:
     """Return the milliseconds in one unit of the histogram that has these bounds, or None if the unit is unknown."""
-    named = (unit for pattern, unit in _UNIT_BY_NAME.items() if re.fullmatch(pattern, counters.duration or ""))
-    if unit := counters.duration_unit or next(named, None):
-        return _UNITS_MS[unit]
+    if counters.duration_unit:
+        return _UNITS_MS[counters.duration_unit]
+    for pattern, unit in _UNIT_BY_NAME.items():
+        if re.fullmatch(pattern, counters.duration or ""):
+            return _UNITS_MS[unit]
     return None if any(_SECONDS_BOUND_MAX <= bound < inf for bound in bounds) else _UNITS_MS["s"]
 
 

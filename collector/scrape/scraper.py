@@ -82,6 +82,7 @@ class Scraper:
 
     async def run(self) -> None:
         """Scrape until cancelled."""
+        self._clear_removed_targets()
         if not self._servers:
             return
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
@@ -97,6 +98,13 @@ class Scraper:
                 phase = self._config.scrape_interval_seconds * i / len(self._servers)
                 group.create_task(self._scrape_periodically(server, session, phase))
             group.create_task(self._report_periodically())
+
+    def _clear_removed_targets(self) -> None:
+        """End the troubles of targets that a reload has removed, as when an address is replaced by its replicas'."""
+        configured = {_component(server.target) for server in self._servers}
+        for trouble in TROUBLES.reports():
+            if trouble.kind is TroubleKind.REPLICAS_INDISTINCT and trouble.component not in configured:
+                TROUBLES.clear(trouble.kind, trouble.component)
 
     async def _scrape_periodically(self, server: ScrapedServer, session: aiohttp.ClientSession, phase: float) -> None:
         loop = asyncio.get_running_loop()
@@ -118,9 +126,9 @@ class Scraper:
         if result.problem:
             self._gaps.record(target, result.problem, at)
         if result.problem == INDISTINCT:
-            TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, f"server {target.name}", result.detail)
+            TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, _component(target), result.detail)
         elif not result.problem and target.role == "server":
-            TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, f"server {target.name}")
+            TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, _component(target))
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)
@@ -196,3 +204,8 @@ class Scraper:
         for zone, unobserved in self._gaps.pending():
             await self._writer.submit(ScrapeSubmission(zone=zone, unobserved=unobserved))
             self._gaps.mark_stored(zone, unobserved)
+
+
+def _component(target: ScrapeTarget) -> str:
+    """Return the name under which a target's troubles are reported."""
+    return f"server {target.name}"

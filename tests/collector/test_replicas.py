@@ -130,6 +130,7 @@ async def until(condition, seconds=60):
             await asyncio.sleep(0.02)
 
 
+@pytest.mark.slow
 async def test_twins_get_a_ticket_and_fail_the_preflight(config_of):
     twins = cycle([Replica(99_000, 1200), Replica(100_000, 900)])
 
@@ -146,7 +147,8 @@ async def test_twins_get_a_ticket_and_fail_the_preflight(config_of):
             await until(lambda: ticket in [(t.kind, t.component, t.is_over) for t in TROUBLES.reports()])
             assert (await client.get("/v1/targets"))[1][0]["detail"] == INDISTINCT
             assert await sums(client) == {}
-    TROUBLES.reset()
+    async with running(config_of()):  # the address is no longer configured
+        await until(lambda: (*ticket[:2], True) in [(t.kind, t.component, t.is_over) for t in TROUBLES.reports()])
 
 
 def application(replica, status):
