@@ -34,7 +34,7 @@ test-slow: .venv/dev.ok  ## the other tests: long ones, real peers, the browser,
 	@$(PYTEST) -n 3 --dist worksteal -m "slow and not whole_stack and not proof" $(ARGS)
 	@$(PYTEST) -m "whole_stack and not proof" tests/end_to_end $(ARGS)
 
-wheel: .venv/run.ok  ## install the wheel with the newest dependencies in an empty folder, start it and run a drill
+wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed dependencies, and run its main commands
 	@.ci/wheel
 
 prove: prove-simulated prove-live  ## every simulated drill, 60 seeds, the model checker (needs spin and gcc), kill and upgrade runs
