@@ -20,7 +20,8 @@ REPLICA_SKEW_SECONDS = 10.0
 """The samples of two redundant Prometheus servers can be out of order by up to one scrape timeout."""
 
 Values = tuple[float, ...]
-Sample = tuple[float, Values]
+Sample = tuple[float, ...]
+"""A time followed by values. A counter's samples have this form as parsed, so they need not be copied."""
 
 
 class Track(NamedTuple):
@@ -40,12 +41,11 @@ class Increase(NamedTuple):
 
 
 class _Baseline(NamedTuple):
-    """A series' last counted sample. ``first`` is its first sample, while that may yet prove to be an increase."""
+    """A series' last counted sample. ``first_at`` is set while its first sample may yet prove to be an increase."""
 
-    at: float
-    values: Values
+    last: Sample
     bounds: tuple[str, ...]
-    first: Sample | None = None
+    first_at: float | None = None
 
 
 @dataclass(slots=True)
@@ -65,7 +65,7 @@ def process_of(labels: Mapping[str, str]) -> tuple[str | None, ...]:
 def counter_tracks(counters: Iterable[QuerySeries]) -> Iterator[Track]:
     """Yield a track for each counter that has a valid sample."""
     for series in counters:
-        if samples := [(at, (value,)) for at, value in series.values if 0 <= value < inf]:
+        if samples := [sample for sample in series.values if 0 <= sample[1] < inf]:
             yield Track(series.metric, samples)
 
 
@@ -85,7 +85,7 @@ def histogram_tracks(buckets: Iterable[QuerySeries]) -> Iterator[Track]:
         bounds = tuple(sorted(by_bound))
         times = sorted(set.intersection(*map(set, by_bound.values())))
         if len(times) > 1:
-            yield Track(dict(labels), [(at, tuple(by_bound[bound][at] for bound in bounds)) for at in times], bounds)
+            yield Track(dict(labels), [(at, *(by_bound[bound][at] for bound in bounds)) for at in times], bounds)
 
 
 class SeriesTracker:
@@ -110,9 +110,9 @@ class SeriesTracker:
             if baseline is None:
                 baseline = _first_baseline(track, began_at)
             elif baseline.bounds != track.bounds:
-                baseline = _Baseline(*track.samples[-1], track.bounds)
+                baseline = _Baseline(track.samples[-1], track.bounds)
             progress.baselines[key] = _follow(track, baseline, began_at, progress.increases)
-            if baseline.first and baseline.first[0] == track.samples[0][0]:
+            if baseline.first_at == track.samples[0][0]:
                 unproven[key] = track
         if unproven and is_complete:
             _count_new_series(unproven, tracks, progress)
@@ -126,7 +126,7 @@ class SeriesTracker:
             self._began_at = progress.newest
         self.newest = progress.newest
         cutoff = progress.newest - FORGET_AFTER_SECONDS
-        self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.at > cutoff}
+        self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.last[0] > cutoff}
         self._baselines.update(progress.baselines)
 
     def _identity(self, track: Track) -> str:
@@ -138,28 +138,29 @@ def _first_baseline(track: Track, began_at: float) -> _Baseline:
     """Return the baseline of an unknown series: its last sample before counting began, or else its first."""
     history = [sample for sample in track.samples if sample[0] <= began_at]
     if history:
-        return _Baseline(*history[-1], track.bounds)
-    return _Baseline(*track.samples[0], track.bounds, first=track.samples[0])
+        return _Baseline(history[-1], track.bounds)
+    return _Baseline(track.samples[0], track.bounds, first_at=track.samples[0][0])
 
 
 def _follow(track: Track, baseline: _Baseline, began_at: float, increases: list[Increase]) -> _Baseline:
     """Append the increases of the samples after the baseline, and return the new baseline."""
-    if track.samples[-1][0] <= baseline.at:
+    if track.samples[-1][0] <= baseline.last[0]:
         return baseline
-    counted_at, counted = baseline.at, baseline.values
-    for index, (at, values) in enumerate(track.samples):
-        if at <= counted_at:
+    counted_at, counted = baseline.last[0], baseline.last[1:]
+    for index, sample in enumerate(track.samples):
+        if sample[0] <= counted_at:
             continue
+        at, values = sample[0], sample[1:]
         if _has_dropped(counted, values):
-            kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][1], values)
+            kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][1:], values)
             if at - counted_at < (REPLICA_SKEW_SECONDS if kept_rising else SAME_SCRAPE_SECONDS):
                 continue  # no restart: the other server of a pair is slightly behind
             counted = (0.0,) * len(values)
         if values != counted and at > began_at:
-            counts = [int(value) - int(before) for before, value in zip(counted, values, strict=True)]
+            counts = tuple(int(value) - int(before) for before, value in zip(counted, values, strict=True))
             increases.append(Increase(track, at, counts))
         counted_at, counted = at, values
-    return _Baseline(counted_at, counted, baseline.bounds, baseline.first)
+    return _Baseline((counted_at, *counted), baseline.bounds, baseline.first_at)
 
 
 def _has_dropped(before: Values, after: Values) -> bool:
@@ -174,13 +175,13 @@ def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], 
     """
     processes = {process_of(track.labels) for track in candidates.values()}
     repeated_scrapes = {
-        (process, at)
+        (process, sample[0])
         for track in tracks
         if (process := process_of(track.labels)) in processes
-        for at, _ in track.samples[1:]
+        for sample in track.samples[1:]
     }
     for key, track in candidates.items():
-        at, values = track.samples[0]
+        at, *values = track.samples[0]
         if (process_of(track.labels), at) in repeated_scrapes:
             progress.increases.append(Increase(track, at, [int(value) for value in values]))
-            progress.baselines[key] = progress.baselines[key]._replace(first=None)
+            progress.baselines[key] = progress.baselines[key]._replace(first_at=None)
