@@ -126,7 +126,7 @@ async def test_the_feed_goes_on_while_the_ledger_is_full(config_of, monkeypatch,
         assert [entry["cursor"] for entry in (await client.get("/v1/feed?after=1"))[1]] == [2, 3]
     async with running(config) as client:
         assert await client.post(big) == (200, {"status": "duplicate"})
-        assert [len((await client.get(f"/v1/feed?after={after}"))[1]) for after in (0, 1)] == [1, 2]
+        assert [len((await client.get(f"/v1/feed?after={after}"))[1]) for after in (0, 1)] == [3, 2]
         (trouble,) = [each for each in (await client.get("/v1/troubles"))[1] if each["kind"] == "cannot_store"]
         assert "disk is full" in trouble["detail"]
         monkeypatch.setattr(schema, "PRAGMAS", usual)
