@@ -101,7 +101,7 @@ class FakeSession:
     """The subset of :class:`aiohttp.ClientSession` that the simulated programs use, with one timeout per request."""
 
     def __init__(self, *, timeout: aiohttp.ClientTimeout, **_options: Any) -> None:
-        self._timeout_seconds = timeout.total
+        self.timeout = timeout
         self._idle: dict[tuple[str, int], list[HttpConnection]] = {}
 
     async def __aenter__(self) -> Self:
@@ -129,7 +129,7 @@ class FakeSession:
         target = f"{parts.path or '/'}?{parts.query}" if parts.query else parts.path or "/"
         lines = [f"{method} {target} HTTP/1.1", f"Host: {parts.netloc}", *(f"{n}: {v}" for n, v in headers.items())]
         request = "\r\n".join([*lines, f"Content-Length: {len(data)}", "\r\n"]).encode() + data
-        async with asyncio.timeout(self._timeout_seconds):
+        async with asyncio.timeout(self.timeout.total):
             connection = await self._get_connection(address)
             try:
                 response = await connection.request(request)
