@@ -15,7 +15,7 @@ MAX_DETAIL_CHARS = 200
 
 
 class _Wording(NamedTuple):
-    """What is wrong with one location and with several, its effect, the first step, and the word for its end."""
+    """The texts of a problem: for one location and for several, its effect, the first step, and its end."""
 
     singular: str
     plural: str

@@ -50,7 +50,7 @@ class Rebuilt:
 
     @property
     def losses(self) -> list[str]:
-        """What may have been lost, in words."""
+        """A description of each possible loss."""
         return [text for table, text in (_COUNTS | _DETAILS).items() if table in self.incomplete]
 
     def describe(self) -> str:

@@ -31,7 +31,7 @@ class QuerySeries(msgspec.Struct, gc=False):
 
     @property
     def is_native_histogram(self) -> bool:
-        """Whether the samples are native histograms, which are not parsed."""
+        """True if the samples are native histograms, which are not parsed."""
         return bool(self.histograms or self.histogram)
 
 

@@ -142,7 +142,7 @@ class SummedDurations:
 
     @property
     def has_begun(self) -> bool:
-        """Whether the histogram is summed."""
+        """True once the histogram is being summed."""
         return self._period_end > 0
 
     def begin(self) -> None:

@@ -1,4 +1,4 @@
-"""How commands print JSON and exit on errors, for those that need no configuration too (shell)."""
+"""Print JSON and exit on errors, without loading the configuration (shell)."""
 
 import json
 import sys
