@@ -40,7 +40,7 @@ PICTURES: dict[str, Callable[[Path], None]] = {
     "console": partial(draw_console, "/", viewport=DESKTOP),
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
     "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 995}),
-    "console-locations": partial(draw_console, "/locations", viewport=DESKTOP | {"height": 900}),
+    "console-locations": partial(draw_console, "/locations", viewport=DESKTOP | {"height": 920}),
     "report": sample_report.draw,
     "board": draw_board,
 }
