@@ -3,6 +3,7 @@
 import logging
 import sys
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 from typing import Any, NamedTuple
@@ -12,12 +13,15 @@ from cfa.delivery.destinations.apprise_failure import failure_from_log, logged_s
 from cfa.delivery.destinations.chat_text import DIALECTS, Dialect, Post, build_posts
 from cfa.delivery.destinations.http import RESPONSE_SECONDS
 from cfa.delivery.destinations.layout import Entry
-from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_requests
+from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_aliases, alert_requests
+from cfa.incidents.notification import REMINDER
 from cfa.messages.message import MAX_FIRST_LINE_CHARS
 
 ALERT_APIS = {"opsgenie": "OPSGENIE_API_LOOKUP", "jira": "JIRA_API_LOOKUP"}
 """The plugins that speak Opsgenie's Alert API, each with the name of its module's table of URLs by region."""
 MAX_RESPONDERS = 50
+ALERT_KEY_ATTRIBUTES = ("dedup", "entity_id", "external_id", "thirdparty")
+"""The attributes in which the plugins of other pagers, such as Splunk On-Call and ilert, keep the key of an alert."""
 
 
 class Step(NamedTuple):
@@ -43,6 +47,8 @@ class Plugin:
         """Return the calls that deliver the notifications. Alerts are never combined: each must be closed by itself."""
         if self._scheme in ALERT_APIS:
             return [Step(partial(self._send_alert, entry), (entry.notification.key,)) for entry in entries]
+        if attribute := self._alert_key_attribute():
+            return [Step(partial(self._send_event, entry, attribute), (entry.notification.key,)) for entry in entries]
         dialect = self._dialect()
         posts = build_posts(entries, dialect)
         if len(entries) == 1 and self._plugin.overflow_mode == "truncate":
@@ -56,13 +62,41 @@ class Plugin:
             max_length=plugin.body_maxlen, has_title=has_title, has_symbols=False
         )
 
-    def _send_post(self, post: Post, dialect: Dialect) -> None:
+    def _alert_key_attribute(self) -> str | None:
+        """Return the attribute for an alert's key, if the plugin can open and close alerts (its action ``map``)."""
+        if "map" not in self._plugin.template_args.get("action", {}).get("values", ()):
+            return None
+        return next((name for name in ALERT_KEY_ATTRIBUTES if hasattr(self._plugin, name)), None)
+
+    def _send_event(self, entry: Entry, key_attribute: str) -> None:
+        """Open, update or close the incident's own alert in a pager.
+
+        Left alone, a plugin takes the title as the key, so that no alert closes, or one key for all incidents, so that
+        one recovery closes them all.
+        """
+        notification, dialect = entry.notification, self._dialect()
+        incident = notification.incident
+        is_quiet = notification.reason == REMINDER or incident.paged_at is None or incident.acknowledged_at is not None
+        if notification.notify == "update" and is_quiet:
+            return  # if the alert is closed, any event opens a new one and wakes somebody
+        posts = build_posts([entry], dialect)
+        self._plugin.action = "map"
+        for alias in alert_aliases(notification, self._dedup_prefix):
+            setattr(self._plugin, key_attribute, alias)
+            if notification.is_end:
+                self._send_post(replace(posts[0], tone="success"), dialect, harmless_status=HTTPStatus.NOT_FOUND)
+            else:
+                for post in posts:
+                    self._send_post(post, dialect)
+
+    def _send_post(self, post: Post, dialect: Dialect, *, harmless_status: int | None = None) -> None:
         if self._scheme == "ntfys" and not self._has_own_click:
             self._plugin.click = post.url
         client = self._library.Apprise()
         client.add(self._plugin)
         body_format = None if dialect.markdown_link else "text"  # without a format, Apprise converts nothing
-        self._call(partial(client.notify, post.body, post.title, notify_type=post.tone, body_format=body_format))
+        send = partial(client.notify, post.body, post.title, notify_type=post.tone, body_format=body_format)
+        self._call(send, harmless_status=harmless_status)
 
     def _send_alert(self, entry: Entry) -> None:
         """Create alerts through the plugin, and address them by alias afterwards.

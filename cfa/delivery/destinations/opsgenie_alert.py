@@ -9,6 +9,7 @@ import html
 from typing import Literal, NamedTuple
 
 from cfa.delivery.destinations.layout import Entry
+from cfa.incidents.notification import Notification
 from fivenines_core.model.plain_text import shorten
 
 MAX_MESSAGE_CHARS, MAX_DESCRIPTION_CHARS = 130, 15_000
@@ -24,20 +25,26 @@ class AlertRequest(NamedTuple):
     message: str = ""
 
 
+def alert_aliases(notification: Notification, dedup_prefix: str) -> list[str]:
+    """Return the aliases of the alerts that a notification concerns. A resolution also ends an earlier ticket."""
+    page_alias = dedup_prefix + notification.incident.id
+    ticket_alias = f"{page_alias}.ticket"
+    if notification.notify == "ticket":
+        return [ticket_alias]
+    return [page_alias, ticket_alias] if notification.is_end else [page_alias]
+
+
 def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
     """Return the requests for one notification. Only a trigger or a new ticket opens an alert."""
     notification, message = entry.notification, entry.message
-    page_alias = dedup_prefix + notification.incident.id
-    ticket_alias = f"{page_alias}.ticket"
-    text = _escape(message.text, MAX_DESCRIPTION_CHARS)
+    aliases, text = alert_aliases(notification, dedup_prefix), _escape(message.text, MAX_DESCRIPTION_CHARS)
     if notification.is_end:
-        aliases = [ticket_alias] if notification.notify == "ticket" else [page_alias, ticket_alias]
         return [AlertRequest("close", alias, text) for alias in aliases]
+    (alias,) = aliases
     if notification.notify == "update":
-        note = AlertRequest("notes", page_alias, text)
+        note = AlertRequest("notes", alias, text)
         is_acknowledged = notification.incident.acknowledged_at is not None
-        return [note, AlertRequest("acknowledge", page_alias, "")] if is_acknowledged else [note]
-    alias = ticket_alias if notification.notify == "ticket" else page_alias
+        return [note, AlertRequest("acknowledge", alias, "")] if is_acknowledged else [note]
     description = _escape(message.body, MAX_DESCRIPTION_CHARS)
     return [AlertRequest("create", alias, description, _escape(message.first_line, MAX_MESSAGE_CHARS))]
 

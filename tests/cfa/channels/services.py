@@ -7,6 +7,17 @@ from dataclasses import dataclass, field
 
 from aiohttp import web
 
+PAGER_FIELDS = {
+    "alert.victorops.com": ("entity_id", "message_type", "RECOVERY"),
+    "events.pagerduty.com": ("dedup_key", "event_action", "resolve"),
+    "api.pagertree.com": ("id", "event_type", "resolve"),
+    "connect.signl4.com": ("X-S4-ExternalID", "X-S4-Status", "resolved"),
+    "api.ilert.com": ("alertKey", "eventType", "RESOLVE"),
+    "api.incident.io": ("deduplication_key", "status", "resolved"),
+    "goalert.example": ("dedup", "action", "close"),
+}
+"""For each pager's host: the field with an alert's key, and the field and value that close the alert."""
+
 
 def _utf16(text):
     return len(text.encode("utf-16-le")) // 2
@@ -33,6 +44,8 @@ class Services:
             app.router.add_post(f"{api}/v2/alerts", self._create_alert)
             app.router.add_post(f"{api}/v2/alerts/{{identifier}}/{{action}}", self._change_alert)
         app.router.add_post("/json.example/", self._json)
+        for host in PAGER_FIELDS:
+            app.router.add_post(f"/{host}/{{path:.*}}", self._pager_event)
         return app
 
     @web.middleware
@@ -89,6 +102,18 @@ class Services:
             alert["notes"] += [body["note"]] if "note" in body else []
             alert.update({"close": {"status": "closed"}, "acknowledge": {"acknowledged": True}, "notes": {}}[action])
         return web.json_response({"requestId": "request"}, status=202)
+
+    async def _pager_event(self, request):
+        """An event closes the open alert with its key, joins it, or else opens one."""
+        body = await request.json()
+        key, action, close = PAGER_FIELDS[request.path.split("/")[1]]
+        alerts = self._open_alerts(key, body.get(key))
+        if body.get(action) == close:
+            for alert in alerts:
+                alert["status"] = "closed"
+        elif not alerts:
+            self.alerts.append(body | {"status": "open"})
+        return web.json_response({})
 
     def _open_alerts(self, key, value):
         return [alert for alert in self.alerts if value and alert.get(key) == value and alert["status"] == "open"]

@@ -19,6 +19,7 @@ from cfa.messages.compose import compose
 from cfa.messages.message import Fact
 from tests.cfa.channels.pages import MARKUP, MARKUP_FIELDS, add_markup, copies, outage, reword
 from tests.cfa.channels.services import Services
+from tests.cfa.checks.story import Story, down
 from tests.cfa.shell_world import serving
 from tests.ports import free_port
 
@@ -28,6 +29,15 @@ GUIDE = Path(__file__).parents[3] / "docs/guide/delivery.md"
 RECIPES = {name: url for url, name in re.findall(r"echo '(.+)' > secrets/(\w+)", GUIDE.read_text())}
 CHATS = ("discord", "telegram", "ntfy", "teams")
 SECRETS = ("WEBHOOK_TOKEN", "BOT_TOKEN", "SECRET_TOPIC", "SIGNATURE", "API_KEY")
+PAGERS = (
+    "splunk://route@APIKEY",
+    "pagerduty://INTEGRATION@APIKEY",
+    "pagertree://int_abcdefghijk",
+    "signl4://secret",
+    "ilert://il1api0123456789",
+    "incidentio://01GW2G3V0S59R238FAHPDS1R66/TOKEN",
+    "goalerts://goalert.example/ab12cd34-ab12-4c5d-8e9f-0123456789ab",
+)
 
 
 @pytest.fixture
@@ -211,3 +221,34 @@ async def test_opsgenie_shows_markup_as_text_within_its_limits(services, deliver
     assert "<" not in hostile["message"] + hostile["description"]
     assert html.unescape(hostile["description"]).count(MARKUP) == MARKUP_FIELDS
     assert long["message"].endswith("&amp;…")
+
+
+@pytest.mark.parametrize("url", PAGERS)
+async def test_another_pager_has_one_alert_for_each_incident_until_it_ends(services, deliver, url):
+    page, update, resolve, _ = outage()
+    await deliver(url, *copies(page, 3))
+    await deliver(url, *copies(page, 1))
+    assert [alert["status"] for alert in services.alerts] == ["open"] * 3
+    await deliver(url, *copies(resolve, 2))
+    await deliver(url, *copies(update, 1))
+    assert [alert["status"] for alert in services.alerts] == ["closed", "closed", "open"]
+
+
+async def test_another_pager_closes_ticket_and_page_at_an_end_without_a_recovery(services, deliver, monkeypatch):
+    page, _, resolve, _ = outage()
+    await deliver("ilert://il1api0123456789", replace(page, notify="ticket"), page)
+    monkeypatch.setattr("cfa.delivery.destinations.layout.Entry.tone", "info")
+    await deliver("ilert://il1api0123456789", resolve)
+    assert [alert["status"] for alert in services.alerts] == ["closed", "closed"]
+
+
+async def test_a_returning_outage_opens_an_alert_only_when_it_pages(services, deliver):
+    story = Story({"shop": {}})
+    story.run(15, down("shop"))
+    story.run(45)
+    story.run(130, down("shop"))
+    assert story.kinds() == ["trigger", "resolve", "update", "trigger"]
+    await deliver(PAGERS[0], *story.sent[:-1])
+    assert [alert["status"] for alert in services.alerts] == ["closed"]
+    await deliver(PAGERS[0], story.sent[-1])
+    assert [alert["status"] for alert in services.alerts] == ["closed", "open"]
