@@ -85,7 +85,7 @@ def push(config: GrafanaConfig, client: GrafanaClient | None = None) -> list[str
     except GrafanaClientError as error:
         raise GrafanaRefused(_rejection_message(config, error)) from error
     except GrafanaServerError as error:
-        raise GrafanaUnreachable(f"{config.url} answered {error.status_code}; try again when it is well") from error
+        raise GrafanaUnreachable(f"{config.url} answered {error.status_code}; try again later") from error
     except (requests.RequestException, ValueError, KeyError, TypeError) as error:
         reason = (
             "does not answer like Grafana" if not isinstance(error, requests.RequestException) else "cannot be reached"

@@ -65,6 +65,11 @@ BOARD = board(
     [
         p.timeline("Hosts", "The state of each canary host.", _HOST_SCALE, _HOST_STATES, "{{host}}"),
         p.graph("Probes by outcome", "Canaries keep their rate when a service fails.", p.RATE, {"{{outcome}}": q.rate(*_CANARY_ATTEMPTS, by="outcome")}),
+        p.graph(
+            "Freshness across regions", "Age of each other region's heartbeat in a global table. Empty without global tables.",
+            p.SECONDS,
+            {"{{source}} → {{region}}, {{table}}": f"max by (region, source, table) ({q.fresh('canary_freshness_seconds', q.ZONE)})"},
+        ),
     ],
     [
         p.graph(
@@ -76,13 +81,6 @@ BOARD = board(
             p.RATE, {"{{zone}}": f"{q.rate('canary_unobserved_probes_total', q.ZONE, by='zone')} or 0 * {q.rate(*_CANARY_ATTEMPTS, by='zone')}"},
         ),
         p.graph("Batches waiting", "A queue grows while its canary cannot reach a collector.", p.COUNT, {"{{host}}": f"max by (host) ({_QUEUE})"}).axis_soft_max(10),
-    ],
-    [
-        p.graph(
-            "Freshness across regions", "Age of each other region's heartbeat in a global table. Empty without global tables.",
-            p.SECONDS,
-            {"{{source}} → {{region}}, {{table}}": f"max by (region, source, table) ({q.fresh('canary_freshness_seconds', q.ZONE)})"},
-        ),
     ],
     "Collectors",
     [

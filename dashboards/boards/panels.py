@@ -20,11 +20,13 @@ _PanelT = TypeVar("_PanelT", stat.Panel, timeseries.Panel, table.Panel, statetim
 
 SOURCE = style.DataSourceRef(type_val="prometheus", uid="${datasource}")
 GRAY = "#808590"
+BRIDGED_GAP_MS = 90_000
+"""Lines bridge shorter gaps. Otherwise a check that runs once a minute would be drawn as scattered dashes."""
 _SERIES_COLORS = {
-    "blue": "success|accepted|canaries|availability|p50|5m|store|resolve|entries|local|az1",
+    "blue": "success|accepted|canaries|availability|p50|5m|store|resolve|entries",
     "red": "server_fault|page|failed",
-    "orange": "timeout|servers|ticket|1h|az2",
-    "purple": "unreachable|customers|p99|6h|az3",
+    "orange": "timeout|servers|ticket|1h",
+    "purple": "unreachable|customers|p99|6h",
     "yellow": "wrong_answer|refused",
     GRAY: "customer_fault|throttled|duplicate|watch|objective",
 }
@@ -127,7 +129,7 @@ def graph(title: str, description: str, scale: Scale, lines: Mapping[str, str]) 
         .draw_style(style.GraphDrawStyle.LINE)
         .line_width(2)
         .show_points(style.VisibilityMode.NEVER)
-        .span_nulls(False)
+        .span_nulls(BRIDGED_GAP_MS)
         .height(7)
     )
     for index, (legend, expression) in enumerate(lines.items()):

@@ -10,10 +10,11 @@ def _window(metric: str, kind: str, windows: str) -> str:
     return q.if_observed(q.engine(metric, f'scope_kind="{kind}"', f'window=~"{windows}"'))
 
 
-def _availability(kind: str) -> dict[str, str]:
+def _availability(kind: str, *, fallback: str = "") -> dict[str, str]:
     """Return the graph lines for the five-minute availability of each scope of one kind, and for the objective."""
+    scopes = f"min by (scope) ({_window('cfa_availability_ratio', kind, '5m')})"
     return {
-        "{{scope}}": f"min by (scope) ({_window('cfa_availability_ratio', kind, '5m')})",
+        "{{scope}}": f"{scopes} or on () {fallback}" if fallback else scopes,
         "objective": f"max({q.engine('cfa_objective_ratio')})",
     }
 
@@ -24,6 +25,7 @@ def _attempts(results: str, by: str = "zone, endpoint") -> str:
     return f"sum by ({by}) ({q.engine('cfa_matrix_attempts', q.ZONE, matcher)})"
 
 
+_BY_LOCATION = f"{_attempts('good', 'zone')} / ({_attempts('good|bad', 'zone')} > 0)"
 _LATENCY = q.engine("cfa_matrix_latency_seconds", q.ZONE, 'quantile="0.99"')
 
 BOARD = board(
@@ -50,7 +52,11 @@ BOARD = board(
         ),
     ],
     [
-        p.graph("Availability by zone", "Rolling five minutes. An attempt counts for each zone on its path.", p.AVAILABILITY, _availability("zone")),
+        p.graph(
+            "Availability by zone",
+            "The last minute, by the canary's location. If servers name their zone, as the bundled store's do: five minutes, by each zone on the path.",
+            p.AVAILABILITY, _availability("zone", fallback=f'label_replace({_BY_LOCATION}, "scope", "$1", "zone", "(.*)")'),
+        ),
         p.graph("Availability by endpoint", "Rolling five minutes. If one fails, check its name and certificate.", p.AVAILABILITY, _availability("endpoint")),
         p.graph("Availability by operation", "Rolling five minutes.", p.AVAILABILITY, _availability("operation")),
     ],

@@ -31,7 +31,7 @@ def outage(now: float, **changes: Any) -> dict[str, Any]:
     return samples.incident(
         id=INCIDENT_ID, scope={"service": "shop", "zone": "az1"}, services=["shop"], first_failure_at=first, opened_at=first + 2,
         paged_at=first + 3, told={"oncall": first + 3, "chat": first + 4}, reasons={"unexpected_status": 240},
-        title="shop: HTTP 500 on POST /orders in az1", next_steps=["check its log and its last deployment", "take az1 out of the load balancer"],
+        title="shop in az1: HTTP 500 on POST /orders", next_steps=["check its log and its last deployment", "take az1 out of the load balancer"],
         evidence=samples.incident()["evidence"] | {"failures": 240, "attempts": 240, "share_low": 0.99, "budget_burned": 0.092},
         examples=[example | {"at": first + n, "host": host} for n, host in enumerate(hosts)], witnesses={"bad": hosts},
         servers={"verdict": "unknown"}, blast_radius={"endpoints": ["shop-orders"], "operations": ["check"], "tables": ["shop"]},
@@ -42,7 +42,7 @@ def outage(now: float, **changes: Any) -> dict[str, Any]:
 def bad_night(now: float = samples.NOW) -> dict[str, Any]:
     """A state like those of :mod:`samples`, with services, a maintenance window and a report."""
     down = outage(now)
-    slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", services=["carts"], title="carts: responses are slower than 200 ms")  # fmt: skip
+    slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", services=["carts"], title="carts: slow responses")  # fmt: skip
     over = outage(
         now - 50_000,
         id="i-earlier",

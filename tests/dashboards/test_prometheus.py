@@ -28,6 +28,8 @@ def samples() -> dict[str, dict[int, float]]:
             gauges[f"cfa_service_full_budget_remaining_ratio{{{labels}}}"] = budget
         for location, state in (("az1", 0), ("az2", 3)):
             gauges[f'cfa_location_state{{{engine},location="{location}"}}'] = state if active else 1
+        for zone, result, count in (("az1", "good", 4), ("az2", "good", 3), ("az2", "bad", 1), ("az3", "good", 0)):
+            gauges[f'cfa_matrix_attempts{{{engine},zone="{zone}",result="{result}"}}'] = count
     for zone, (within_10_ms, within_100_ms) in {"az1": (100, 100), "az2": (0, 100)}.items():
         for bound, count in (("0.01", within_10_ms), ("0.1", within_100_ms), ("+Inf", within_100_ms)):
             labels = f'region="eu",vantage="canary",recused="false",table="a-b",operation="check",zone="{zone}"'
@@ -123,6 +125,11 @@ def test_locations_come_from_the_active_engine_and_the_collector(url: str) -> No
     assert reader.shown("service", "Latency by location, median") == pytest.approx([0.005, 0.055])
     assert Reader(url, NOW, "a.b").shown("service", "Latency by location, median") == []
     assert Reader(url, NOW + 120).shown("canary-fleet", "Locations reporting") == []
+
+
+def test_zones_are_the_locations_if_no_server_names_one(url: str) -> None:
+    """A location without probes has no line."""
+    assert sorted(Reader(url, NOW).shown("region-now", "Availability by zone")) == [0.75, 1]
 
 
 def test_the_first_page_is_drawn(url: str) -> None:
