@@ -27,15 +27,10 @@ from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.own_faults import HOST_FAULTS, OWN_FAULTS, STILL_RUNNING
+from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
 MAX_CACHED_SERIES = 100_000
-STOOD_STILL_SECONDS = 5.0
-"""If this process stalls for this long (e.g. on a suspended machine), failures meanwhile are not counted.
-
-After such a stall the server has probably closed the connection, and any response is out of date.
-"""
 
 
 class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -113,18 +108,17 @@ class Recorder:
     def record(self, result: ProbeResult) -> bool:
         """Count the result. Return False if it is discarded because this host stalled or is at fault."""
         verdict, trace = result.verdict, result.trace
-        min_stall = 0.0 if verdict.reason in TIMEOUT_REASONS else STOOD_STILL_SECONDS
-        host_stalled = verdict.outcome.is_bad and self._lag_ticker.stalled_during(
-            result.intended, trace.ended, min_stall
+        host_stalled = verdict.outcome.is_bad and self._lag_ticker.explains_failure(
+            result.intended, trace.ended, is_timeout=verdict.reason in TIMEOUT_REASONS
         )
         if host_stalled or _is_own_fault(result):
             if result.level is Level.ATTEMPT:
-                self.unobserved(result.cell, result.intended, "host_lag" if host_stalled else verdict.reason)
+                self.unobserved(result.cell, result.intended, HOST_LAG if host_stalled else verdict.reason)
             return False
         path = self.path(result)
         counter, stats = self._counters_for(result, path)
-        total_ms = (trace.ended - result.intended) * 1000
         if verdict.outcome is Outcome.SUCCESS:
+            total_ms = self._lag_ticker.running_seconds(result.intended, trace.ended) * 1000
             bucket = bucket_of(total_ms)
             stats.success(bucket, total_ms / 1000)
             bounds = self._latency_bounds.get(result.table)
@@ -180,7 +174,7 @@ class Recorder:
 
     def missed(self, missed: Missed) -> None:
         """Count planned probes that could not start in time as unobserved."""
-        self.unobserved(missed.cell, missed.intended, "late", missed.count)
+        self.unobserved(missed.cell, missed.intended, LATE, missed.count)
 
     def started(self, intended: float, now: float | None = None) -> float:
         """Record the lateness of a probe started at monotonic ``now`` (default: this moment), and return ``now``."""

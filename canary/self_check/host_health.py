@@ -2,19 +2,18 @@
 
 A canary with a broken network or clock would blame the service for its own problem. So the host checks itself every
 second (:class:`SelfCheckResult`). It marks itself untrusted ("recused") when the same check fails twice in a row, or at
-once if its event loop stalled for over half a second. It is trusted again after five good seconds.
+once if its event loop stalled for too long. It is trusted again after five good seconds.
 
 One check sends an echo request to the canary of each other zone. A refused connection does not count against this host,
 because it shows that the network works. A missing response counts only if two zones are silent at once, because a
 single silent zone may itself be at fault.
 """
 
-from collections import deque
 from dataclasses import dataclass, field
 from enum import StrEnum
 
 LAG_LIMIT_MS = 500.0
-LAG_SUSPECT_MS = 250.0
+"""The longest stall of a trusted host that probes tables, whose alarms react to a second of results."""
 CLOCK_LIMIT_MS = 2000.0
 FD_LIMIT_RATIO = 0.9
 FAILURES_IN_A_ROW = 2
@@ -58,7 +57,7 @@ class TrustStatus:
     changed: bool
 
 
-def failed_checks(check: SelfCheckResult) -> tuple[str, ...]:
+def failed_checks(check: SelfCheckResult, lag_limit_ms: float = LAG_LIMIT_MS) -> tuple[str, ...]:
     """Return the names of the checks that failed in one self-check."""
     silent = sum(echo is EchoResult.SILENT for echo in check.other_zones.values())
     offset = check.clock_offset_ms
@@ -66,7 +65,7 @@ def failed_checks(check: SelfCheckResult) -> tuple[str, ...]:
         "loopback_failed": check.loopback is not EchoResult.ANSWERED,
         "control_echo_failed": check.own_zone is not EchoResult.ANSWERED,
         "zones_unreachable": silent >= SILENT_ZONES,
-        "loop_lag": check.lag_ms > LAG_LIMIT_MS,
+        "loop_lag": check.lag_ms > lag_limit_ms,
         "clock_offset": offset is not None and abs(offset) > CLOCK_LIMIT_MS,
         "fd_exhausted": check.fd_ratio > FD_LIMIT_RATIO,
     }
@@ -86,9 +85,9 @@ class HostHealth:
         """True while the host's results are untrusted."""
         return bool(self._untrusted_reasons)
 
-    def step(self, check: SelfCheckResult, at: float) -> TrustStatus:
+    def step(self, check: SelfCheckResult, at: float, lag_limit_ms: float = LAG_LIMIT_MS) -> TrustStatus:
         """Apply one self-check, made at monotonic time ``at``."""
-        failed = failed_checks(check)
+        failed = failed_checks(check, lag_limit_ms)
         self._consecutive_failures = {name: self._consecutive_failures.get(name, 0) + 1 for name in failed}
         confirmed = tuple(
             n for n, times in self._consecutive_failures.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag"
@@ -106,30 +105,3 @@ class HostHealth:
     def suspicious(self) -> bool:
         """True if a check has failed once and should be repeated soon."""
         return bool(self._consecutive_failures) and not self._untrusted_reasons
-
-
-class LagLog:
-    """Recent event loop stalls that were long enough to invalidate the attempts in flight."""
-
-    def __init__(self, keep_seconds: float = 60.0) -> None:
-        self._keep_seconds = keep_seconds
-        self._stalls: deque[tuple[float, float, float]] = deque()
-        """Each stall's start, end and real duration, including any time that the machine was suspended."""
-
-    def note(self, expected: float, woke: float, suspended: float = 0.0) -> None:
-        """Record that the loop was due to wake at ``expected`` and woke at ``woke``.
-
-        ``suspended`` is additional time for which the machine slept and its monotonic clock stood still.
-        """
-        lost = woke - expected + suspended
-        if lost * 1000 > LAG_SUSPECT_MS:
-            if self._stalls and self._stalls[-1][0] == expected:  # the same stall, seen again by a later probe
-                _, stop, earlier = self._stalls.pop()
-                woke, lost = max(woke, stop), max(lost, earlier)
-            self._stalls.append((expected, woke, lost))
-        while self._stalls and self._stalls[0][1] < woke - self._keep_seconds:
-            self._stalls.popleft()
-
-    def overlaps(self, start: float, end: float, min_seconds: float = 0.0) -> bool:
-        """Return True if a stall of at least ``min_seconds`` overlaps ``[start, end]``."""
-        return any(begin < end and start < stop and lost >= min_seconds for begin, stop, lost in self._stalls)

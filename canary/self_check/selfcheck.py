@@ -20,7 +20,8 @@ from canary.client.resolver import machine_addresses
 from canary.client.response import MalformedHttp
 from canary.client.trace import AttemptFailed
 from canary.config.names import is_address
-from canary.self_check.host_health import EchoResult, HostHealth, LagLog, SelfCheckResult
+from canary.self_check.host_health import LAG_LIMIT_MS, EchoResult, HostHealth, SelfCheckResult
+from canary.self_check.stalls import LONG_SECONDS, StallLog
 from fivenines_core.io.open_files import file_limit
 from fivenines_core.wire.series import Health
 
@@ -49,7 +50,7 @@ class LagTicker:
     """Measures event loop lag, including machine suspension, by waking ten times a second."""
 
     def __init__(self) -> None:
-        self._log = LagLog()
+        self._log = StallLog()
         self._expected = 0.0
         self._suspended = suspended_seconds()
         self._worst_ms: dict[str, float] = {}
@@ -65,16 +66,23 @@ class LagTicker:
         slept = max(0.0, suspended_seconds() - self._suspended)
         self._suspended += slept
         # The suspension happened at some point since the last tick.
-        self._log.note(self._expected - (LAG_TICK_SECONDS if slept > LAG_TICK_SECONDS else 0.0), now, slept)
+        self._log.record(self._expected - (LAG_TICK_SECONDS if slept > LAG_TICK_SECONDS else 0.0), now, slept)
         lag_ms = max(0.0, (now - self._expected + slept) * 1000)
         for reader, worst in self._worst_ms.items():
             self._worst_ms[reader] = max(worst, lag_ms)
 
-    def stalled_during(self, start: float, end: float, min_seconds: float = 0.0) -> bool:
-        """Return True if a stall of at least ``min_seconds`` overlaps ``[start, end]``, even one not yet recorded."""
+    def explains_failure(self, start: float, end: float, *, is_timeout: bool) -> bool:
+        """Return True if stalls, even one not yet recorded, may have caused the failure of a probe."""
         if self._expected:
             self._record_lag(end)
-        return self._log.overlaps(start, end, min_seconds)
+        return self._log.explains_failure(start, end, is_timeout=is_timeout)
+
+    def running_seconds(self, start: float, end: float) -> float:
+        """Return the duration of a probe without the long stalls in it."""
+        if end - start < LONG_SECONDS or not self._expected:
+            return end - start
+        self._record_lag(end)
+        return max(0.0, end - start - self._log.lost_seconds(start, end, LONG_SECONDS))
 
     def worst_ms(self, reader: str) -> float:
         """Return the worst lag since this reader's last call."""
@@ -130,6 +138,7 @@ class SelfCheckRunner:
         self._addresses: dict[str, str] = {}
         self._responding: set[str] = set()
         self._on_change = on_change
+        self.lag_limit_ms = LAG_LIMIT_MS
         self._host_health = HostHealth()
         self._reasons: tuple[str, ...] = ()
         self._last_result: SelfCheckResult | None = None
@@ -167,10 +176,10 @@ class SelfCheckRunner:
         while True:
             self._check_requested.clear()
             check = await self._run_check()
-            status = self._host_health.step(check, monotonic())
+            status = self._host_health.step(check, monotonic(), self.lag_limit_ms)
             self._last_result, self._reasons = check, status.reasons
             if status.changed:
-                message = f"recused: {', '.join(status.reasons)}" if status.recused else "believed again"
+                message = f"recused: {', '.join(status.reasons)}" if status.recused else "trusted again"
                 logger.warning("%s is %s", self._host, message)
                 self._on_change()
             await self._pause()

@@ -39,6 +39,13 @@ WORDING = {
         "Some probes cannot be sent. An outage could go unnoticed.",
         "raise the limit (ulimit -n, or LimitNOFILE in systemd), and restart fivenines",
     ),
+    TroubleKind.OVERLOADED: Wording(
+        "load of a canary",
+        "a canary of fivenines is short of CPU",
+        "Some checks get no result. An outage could go unnoticed.",
+        "give its machine more CPU, or probe less often",
+        "keeping up again",
+    ),
     TroubleKind.BACKUP_FAILED: Wording(
         "backup of fivenines",
         "the backup of fivenines failed",

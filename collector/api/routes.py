@@ -31,6 +31,7 @@ from collector.ingest import batch as ingest
 from collector.ingest.batch import STATUS, Duplicate, RejectedError, RejectionReason
 from collector.ingest.body import BodyReader, reject_compressed
 from collector.ingest.metrics import Metrics
+from collector.ingest.overload import Overloads
 from collector.ingest.submission import Stored, WriteResult
 from collector.ledger.file import is_damage
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
@@ -42,7 +43,7 @@ from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
 from fivenines_core.wire.series import TargetState
-from fivenines_core.wire.troubles import TROUBLES_PATH
+from fivenines_core.wire.troubles import TROUBLES_PATH, TroubleKind
 
 logger = logging.getLogger("collector")
 
@@ -96,7 +97,7 @@ class CollectorApi:
         self._targets = targets
         self._access = access
         self._totals_collector = totals_collector
-        self._file_shortages = FileShortages()
+        self._file_shortages, self._overloads = FileShortages(), Overloads()
         self._late_seconds = late_seconds
         self._body_seconds = body_seconds
         self._clock = clock
@@ -219,8 +220,16 @@ class CollectorApi:
             raise result
         if isinstance(result, Stored):
             self._metrics.count_batch(batch, result)
-            self._file_shortages.record_batch(batch, self._clock())
+            self._report_canary_troubles(batch)
         return result
+
+    def _report_canary_troubles(self, batch: Batch) -> None:
+        now, canary = self._clock(), f"canary {batch.host}"
+        self._file_shortages.record_batch(batch, now)
+        if is_overloaded := self._overloads.step(batch, now):
+            TROUBLES.report(TroubleKind.OVERLOADED, canary, "every probe of a check was lost for a minute or more")
+        elif is_overloaded is not None:
+            TROUBLES.clear(TroubleKind.OVERLOADED, canary)
 
     async def _write(self, batch: Batch, size: int, relaxed: bool) -> WriteResult:
         try:

@@ -30,3 +30,6 @@ OWN_FAULTS = MappingProxyType(
 
 STILL_RUNNING = "still_running"
 """A probe was left out because the check's previous one had not ended. It is unobserved too, but opens no ticket."""
+
+LATE, HOST_LAG = "late", "host_lag"
+"""A canary that is short of CPU did not start a probe in time, or stalled while it ran."""

@@ -12,6 +12,7 @@ class TroubleKind(StrEnum):
     CANNOT_STORE = "cannot_store"
     DISK_NEARLY_FULL = "disk_nearly_full"
     OUT_OF_FILES = "out_of_files"
+    OVERLOADED = "overloaded"
     BACKUP_FAILED = "backup_failed"
     EVALUATION_FAILED = "evaluation_failed"
     ENGINE_NAME_TAKEN = "engine_name_taken"

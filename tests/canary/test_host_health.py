@@ -3,7 +3,7 @@
 import pytest
 
 from canary.self_check import selfcheck
-from canary.self_check.host_health import EchoResult, HostHealth, LagLog, SelfCheckResult, failed_checks
+from canary.self_check.host_health import EchoResult, HostHealth, SelfCheckResult, failed_checks
 
 GOOD = SelfCheckResult(loopback=EchoResult.ANSWERED, own_zone=EchoResult.ANSWERED)
 
@@ -62,18 +62,6 @@ def test_zones_that_are_gone_are_no_reason_to_doubt_oneself(others: dict[str, Ec
     assert failed_checks(check(other_zones=others)) == ()
 
 
-def test_stalls_are_remembered_for_the_attempts_they_spoil() -> None:
-    """Only stalls over 250 ms count, only for attempts that overlap them."""
-    log = LagLog()
-    log.note(10.0, 10.2)
-    assert not log.overlaps(9.0, 11.0)
-    log.note(20.0, 20.4)
-    assert log.overlaps(20.3, 20.5)
-    assert log.overlaps(19.0, 20.1)
-    assert not log.overlaps(18.0, 19.9)
-    assert not log.overlaps(20.5, 21.0)
-
-
 def test_a_suspended_machine_has_stood_still_though_its_clock_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     """An attempt that was under way is spoiled, the next one is not, and the host doubts itself."""
     slept = 0.0
@@ -81,8 +69,15 @@ def test_a_suspended_machine_has_stood_still_though_its_clock_says_nothing(monke
     ticker = selfcheck.LagTicker()
     ticker.worst_ms("host")
     ticker._expected = now = 100.0
-    assert not ticker.stalled_during(now - 1.0, now - 0.05)
+    assert not ticker.explains_failure(now - 1.0, now - 0.05, is_timeout=True)
     slept = 600.0
-    assert ticker.stalled_during(now - 1.0, now - 0.04, 5.0)
-    assert not ticker.stalled_during(now + 0.1, now + 0.2)
+    assert ticker.explains_failure(now - 1.0, now - 0.04, is_timeout=False)
+    assert not ticker.explains_failure(now + 0.1, now + 0.2, is_timeout=False)
     assert ticker.worst_ms("host") == pytest.approx(600_000.0, rel=0.01)
+
+
+def test_a_long_stall_is_no_part_of_the_latency_even_before_the_ticker_has_seen_it() -> None:
+    ticker = selfcheck.LagTicker()
+    ticker._expected = 100.0
+    assert ticker.running_seconds(99.5, 100.1) == pytest.approx(0.6)
+    assert ticker.running_seconds(99.9, 100.8) == pytest.approx(0.1)

@@ -40,7 +40,7 @@ from tests.timing import stopwatch
 @pytest.fixture
 def tireless(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nobody is recused because the machine stood still for a moment: true as it would be, it is not what these tests are about."""
-    monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
+    monkeypatch.setattr("canary.host._lag_limit_ms", lambda _: math.inf)
 
 
 def free_ports(zones: tuple[str, ...] = ("az1", "az2", "az3")) -> dict[str, int]:
@@ -295,7 +295,7 @@ async def test_a_server_that_hung_up_on_a_process_that_stood_still_is_not_blamed
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Its patience was over while nobody here could send or read."""
-    monkeypatch.setattr("canary.reporting.recorder.STOOD_STILL_SECONDS", 1.0)
+    monkeypatch.setattr("canary.self_check.stalls.STOOD_STILL_SECONDS", 1.0)
     hung_up = 0
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -321,6 +321,33 @@ async def test_a_server_that_hung_up_on_a_process_that_stood_still_is_not_blamed
         await collector.until(lambda: any(u.reason == "host_lag" for b in collector.batches for u in b.unobserved))
     assert hung_up
     assert not [failure for reading in collector.readings() for failure in reading.failures]
+
+
+@pytest.mark.slow
+async def test_a_host_that_stalls_again_and_again_still_reports_a_service_that_hangs() -> None:
+    async def hang(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.read()
+        writer.close()
+
+    server = await asyncio.start_server(hang, "127.0.0.1", 0)
+    check = {"kind": "http", "name": "shop", "url": f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/"}
+    checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([check | {"cadence_seconds": 1, "deadline_seconds": 4}])
+
+    async def stall() -> None:
+        while True:
+            await asyncio.sleep(3.3)  # less than the timeout, so that every probe meets a stall
+            time.sleep(0.6)  # noqa: ASYNC251 - the stall is the point
+
+    async with (
+        server,
+        world() as (dns, store, collector),
+        running(config(dns, store, (collector.url,), free_ports(), checks=checks, endpoints=())) as ready,
+    ):
+        await asyncio.wait_for(ready.wait(), 30)
+        stalls = asyncio.create_task(stall())
+        await collector.until(lambda: any(reading.failures for reading in collector.readings()))
+        stalls.cancel()
+    assert not [batch for batch in collector.batches if batch.health and "loop_lag" in batch.health.reasons]
 
 
 async def test_a_key_that_moved_is_learned_anew(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,49 @@
+"""Find the canary hosts that are so short of CPU that a check gets no result (pure)."""
+
+from typing import NamedTuple
+
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.own_faults import HOST_LAG, LATE
+
+BLIND_SECONDS = 60.0
+"""A check whose probes were all lost for this long makes its host overloaded."""
+OVER_SECONDS = 120.0
+FORGET_SECONDS = 3600.0
+"""A check of which nothing is reported for this long may have been removed."""
+
+
+class _Losses(NamedTuple):
+    """When the first and the last lost probe since a check's latest result were reported."""
+
+    first: float
+    last: float
+
+
+class Overloads:
+    """Follows each host's checks that have lost a probe and had no result since."""
+
+    def __init__(self) -> None:
+        self._losses: dict[str, dict[str, _Losses]] = {}
+        self._blind_at: dict[str, float] = {}
+
+    def step(self, batch: Batch, at: float) -> bool | None:
+        """Apply a batch that arrived at ``at``. Return True if its host is overloaded, and False when that ends.
+
+        Times of arrival are used, so that one long pause, whose probes are all reported together, is no overload.
+        """
+        losses = self._losses.setdefault(batch.host, {})
+        if batch.health is None or not batch.health.recused:  # an untrusted host has a ticket of its own
+            for row in batch.unobserved:
+                if row.reason in (LATE, HOST_LAG):
+                    losses[row.endpoint] = _Losses(losses[row.endpoint].first if row.endpoint in losses else at, at)
+        for reading in batch.readings if losses else ():
+            losses.pop(reading.series.endpoint or "", None)
+        for check in [check for check, lost in losses.items() if at - lost.last > FORGET_SECONDS]:
+            del losses[check]
+        if any(lost.last - lost.first >= BLIND_SECONDS for lost in losses.values()):
+            self._blind_at[batch.host] = at
+            return True
+        if at - self._blind_at.get(batch.host, at) >= OVER_SECONDS:
+            del self._blind_at[batch.host]
+            return False
+        return None

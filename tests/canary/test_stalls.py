@@ -1,0 +1,38 @@
+"""A stall of the canary spoils only the probes that it can explain."""
+
+import pytest
+
+from canary.self_check.stalls import StallLog
+
+
+def stalled(*spans):
+    log = StallLog()
+    for start, end in spans:
+        log.record(start, end)
+    return log
+
+
+@pytest.mark.parametrize(
+    ("stalls", "timeout", "is_explained"),
+    [
+        ([(1.0, 1.6)], 2, True),
+        ([(-3.0, 0.1)], 2, False),
+        ([(1.0, 1.6)], 30, False),
+        ([(at, at + 0.7) for at in range(0, 30, 5)], 30, False),
+        ([(at * 0.3, at * 0.3 + 0.2) for at in range(6)], 2, True),  # a saturated loop, without one long stall
+        ([(at * 0.1, at * 0.1 + 0.02) for at in range(20)], 2, False),
+        ([(10.0, 15.0)], 30, True),
+    ],
+)
+def test_a_timeout_counts_if_the_probe_had_most_of_its_time(stalls, timeout, is_explained):
+    assert stalled(*stalls).explains_failure(0.0, timeout, is_timeout=True) == is_explained
+
+
+def test_another_failure_counts_unless_the_process_stood_still():
+    assert not stalled((0.0, 4.0)).explains_failure(0.0, 4.1, is_timeout=False)
+    assert stalled((0.0, 5.0)).explains_failure(0.0, 5.1, is_timeout=False)
+    assert not stalled((0.0, 5.0)).explains_failure(5.0, 5.1, is_timeout=False)
+
+
+def test_a_stall_that_several_probes_see_is_counted_once():
+    assert stalled((1.0, 1.5), (1.0, 1.6), (1.0, 1.55)).lost_seconds(0.0, 10.0) == pytest.approx(0.6)
