@@ -34,6 +34,12 @@ MAY_BE_ABSENT = {
     "server_request_duration_seconds_bucket",
     "store_refused_total",
 }
+ACROSS_REGIONS = "canary-fleet: Freshness across regions"
+OF_LOCATIONS = {
+    f"canary-fleet: Locations{rest}"
+    for rest in (" reporting", " with a problem", " silent", ", worst first", " over time")
+}
+"""The demo has one region and no named service, so no locations. The test with a service covers their panels."""
 """Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 
 
@@ -60,13 +66,12 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
         assert fault.returncode == 0, fault.stderr
         try:
             await until(url, lambda now: now.shown("service", "State"), [q.FAILING])
-            await until(url, lambda now: list(now.without_data(began)), ["canary-fleet: Freshness across regions"])
+            await until(url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS, *OF_LOCATIONS})
             assert Reader(url, time.time()).green() == set()
             await until(url, lambda now: now.shown("store", "Versions running"), [2])
             await until(url, lambda now: max(now.shown("three-vantages", "Servers"), default=1) < 1, True)
-            named = (
-                set(re.findall(r"(\w+)\{region", json.dumps(BOARDS))) - MAY_BE_ABSENT - {"canary_freshness_seconds"}
-            )  # one region
+            named = set(re.findall(r"(\w+)\{region", json.dumps(BOARDS))) - MAY_BE_ABSENT - {"canary_freshness_seconds"}
+            named = {name for name in named if not name.startswith("cfa_location_")}
             await until(url, lambda now: named - set(now.get("label/__name__/values")), set())
         finally:
             stack.command("fault", "clear")
@@ -105,6 +110,7 @@ async def test_nothing_is_green_while_the_engine_hears_no_canary(tmp_path: Path)
             await until(url, verdicts, ([q.UNKNOWN], set()), "shop")
             canary = run("canary", "run", "--zone", "local")
             await until(url, lambda now: {"service: State", "0 pages", "100 %"} <= verdicts(now)[1], True, "shop")
+            await until(url, lambda now: OF_LOCATIONS & set(now.without_data(now.at)), set(), "shop")
             canary.kill()
             await until(url, verdicts, ([q.UNKNOWN], set()), "shop")
             await until(url, lambda now: now.shown("alarms", "Active engines"), [1])
