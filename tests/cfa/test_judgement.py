@@ -95,6 +95,19 @@ def test_incidents_survive_json() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("broad_ratio", "pages"), [("0.3", 1), ("0.2", 2)])
+def test_a_broader_scope_that_began_with_a_paged_one_replaces_it_or_pages_later(broad_ratio: str, pages: int) -> None:
+    """Either way a page names the endpoint. At the lower ratio the scan keeps blaming the two scopes separately."""
+    world = World()
+    FAULTS["path_errors"](world, 20.0, 90.0, "az1", ENDPOINTS[0])
+    FAULTS["endpoint_errors"](world, 22.0, 90.0, ENDPOINTS[0], broad_ratio)
+    judgement, told = fed(world.run(50))
+    paged = {incident_id for _, incident_id, _, _, notify in told if notify == "trigger"}
+    assert len(paged) == pages
+    assert {"endpoint": ENDPOINTS[0]} in [incident.scope for incident in judgement.incidents() if incident.id in paged]
+
+
+@pytest.mark.slow
 def test_zone_power_off_is_paged_with_its_name_in_time() -> None:
     """Within ten seconds of the fault, one page names the zone, both sides, reads and writes."""
     judgement, told = fed(outage())

@@ -190,8 +190,13 @@ def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -
     assert 15 < verdict.detected_seconds < 30
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("drill", ["endpoint-dns-empty", "router-fails-writes"])
+@pytest.mark.parametrize(
+    "drill",
+    [
+        pytest.param("endpoint-dns-empty", marks=pytest.mark.proof(ci=True)),
+        pytest.param("router-fails-writes", marks=pytest.mark.proof),
+    ],
+)
 def test_what_carries_the_global_tables_fails_with_one_page(drill: str) -> None:
     """The service ``global`` fails with it, and is no second incident: neither as canaries see it, nor as servers count it."""
     two = "cluster: {regions: [east, west], nodes_per_zone: 1, endpoints: [standard, fips]}"

@@ -25,6 +25,8 @@ from cfa.statistics.attempts import Rows
 
 OVERLAP = 0.5
 """Two explanations belong to one incident if they share at least this fraction of either one's failures."""
+SAME_START_SECONDS = 5.0
+"""Two scopes whose first failures are at most this far apart began to fail together."""
 
 
 def match_alerts(
@@ -81,6 +83,16 @@ def find_folds(
             ):
                 folded.add(id(narrow))
                 yield broad, narrow
+
+
+def widens_a_page(candidate: ProbeAlert, alerts: list[ProbeAlert], context: EvaluationContext) -> bool:
+    """Return whether ``candidate`` contains an alert that has paged and that began to fail at the same time."""
+    return any(
+        alert.paged
+        and abs(alert.tally.first_failure_at - candidate.tally.first_failure_at) <= SAME_START_SECONDS
+        and _can_fold(alert, candidate, context)
+        for alert in alerts
+    )
 
 
 def _can_fold(narrow: ProbeAlert, broad: ProbeAlert, context: EvaluationContext) -> bool:

@@ -8,9 +8,10 @@ scores how well the scope fits the failures.
 
 This module tracks each explanation as an *alert*, and opens an incident once the alert deserves a page or a ticket.
 
-Four rules keep one fault from opening many incidents:
+Five rules keep one fault from opening many incidents:
 
 * An explanation that overlaps an open incident belongs to it, and may change that incident's scope.
+* A broader scope that begins to fail together with a paged one waits, because it will probably take that one's place.
 * Brief storage failures during or just after a larger incident open no incident of their own.
 * A narrow incident is *folded* (merged) into a broader one that explains its failures.
 * A failure that returns soon after closing reopens its incident, which then needs more evidence to close.
@@ -42,6 +43,7 @@ from cfa.detectors.store.candidates import (
     match_alerts,
     preceding_explanations,
     update_candidates,
+    widens_a_page,
 )
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.describe import budget_burned_by, details_of, projected_burn_of, recovery_of, strictest_allowed
@@ -64,6 +66,12 @@ Another explanation's gain must be higher by ``RESCOPE_NATS``, and the scan must
 
 An incident older than the scan window needs the larger margin, ``RESCOPE_NATS_LATER``. Its scope has been compared with
 others many times, so one of them is more likely to win by chance.
+"""
+
+WIDENING_SECONDS = 15.0
+"""How long the scan must blame a broader scope beside a paged one inside it before they count as two faults.
+
+In a fault's first seconds, the part that was probed first fails at a higher ratio than the rest, and is blamed apart.
 """
 
 REFRESH_SECONDS = 1.0
@@ -220,6 +228,8 @@ class CanaryDetector:
             return []  # too few failures to locate the scope
         if self.open and e.gain < context.alone_log_threshold:
             return []  # the scope's evidence includes the open incident's failures, so the gain alone must suffice
+        if not self.is_stable(e.node, context.at, WIDENING_SECONDS) and widens_a_page(alert, self.open, context):
+            return []
         if e.kind == "observer" and decision.severity == "ticket" and len(alert.tally.bad_hosts) < 2:
             return []  # a single failing host is marked untrusted or has no peer in its zone; it opens no incident
         if self._close_reason(alert, context) is not None:
