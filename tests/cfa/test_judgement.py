@@ -101,7 +101,7 @@ def test_a_broader_scope_that_began_with_a_paged_one_replaces_it_or_pages_later(
     world = World()
     FAULTS["path_errors"](world, 20.0, 90.0, "az1", ENDPOINTS[0])
     FAULTS["endpoint_errors"](world, 22.0, 90.0, ENDPOINTS[0], broad_ratio)
-    judgement, told = fed(world.run(50))
+    judgement, told = fed(world.run(70))
     paged = {incident_id for _, incident_id, _, _, notify in told if notify == "trigger"}
     assert len(paged) == pages
     assert {"endpoint": ENDPOINTS[0]} in [incident.scope for incident in judgement.incidents() if incident.id in paged]
