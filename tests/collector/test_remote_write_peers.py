@@ -12,7 +12,7 @@ from tests.collector.receivers import real
 @pytest.mark.peer("prometheus", "victoria-metrics")
 @pytest.mark.parametrize("kind", ["prometheus", "victoria-metrics"])
 async def test_a_receiver_that_was_killed_holds_every_sample_afterwards(kind: str, tmp_path: Path) -> None:
-    """Seconds of outage here; ``make bench NAME=remote-write`` has the full minute."""
+    """Seconds of outage here; the proof has the full minute."""
     async with real(kind, tmp_path / "receiver") as receiver:
         assert await outage(receiver, tmp_path, before=2, away=3, after=2) > 30
 
