@@ -164,7 +164,7 @@ def budget(service: Service, now: float) -> str:
     text = f"{int(round(left * 100, 6)) or '<1'}{wording.THIN}% of budget left"
     if service.budget_ends_at is None:
         return text
-    return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at this rate"
+    return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at the last hour's rate"
 
 
 def problems(monitoring: Monitoring) -> list[str]:
