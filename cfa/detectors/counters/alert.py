@@ -32,6 +32,7 @@ from cfa.incidents.incident import Incident
 from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.model.subject import service_of
 
 MANY_ROWS = 50_000
 MAX_ROWS_SAMPLED = 100
@@ -166,6 +167,19 @@ class CounterAlert:
         now = counter_set.at or 0
         bad, requests = _totals(counter_set, self.rows, now - RECENT_SECONDS, now)
         return jeffreys_interval(bad, requests)[0] if requests else 0.0
+
+    def quiet_seconds_needed(self, counter_set: CounterSet) -> float:
+        """Return the time without failures after which the alert may close.
+
+        Prometheus reports each pod of a service once per scrape interval, and the healthy pods in between. A route must
+        therefore stay quiet for clearly longer than the recent pauses between its failures.
+        """
+        needed = QUIET_SECONDS[min(self.returns, len(QUIET_SECONDS) - 1)]
+        if not service_of(counter_set.table_index.tables[int(self.rows[0]) // 2], ""):
+            return needed
+        failing = [at for at, _, bad in counter_set.tables.rings.recent_slots(self.rows, 1) if bad and at >= self.since]
+        pause = max((later - earlier - TICK_SECONDS for earlier, later in pairwise(failing)), default=0)
+        return max(needed, min(2 * pause, QUIET_SECONDS[-1]))
 
     def is_seen_by_both(self, counter_set: CounterSet) -> bool:
         """Return whether the other vantage counts failures of these rows too, or did earlier in the incident."""

@@ -35,7 +35,6 @@ from cfa.detectors.counters.policy import (
     MAX_SEPARATE_TABLES,
     MIN_SERVICE_TABLES,
     PAUSES_VANISHED,
-    QUIET_SECONDS,
     REFRESH_SECONDS,
     RETURN_SECONDS,
     SERVICE_PAGE_RATIO,
@@ -255,7 +254,7 @@ class TableIncidents:
     ) -> list[IncidentEvent]:
         """Close the alert, or open, escalate or refresh its incident, as this tick's counts require."""
         self._update_evidence(alert, tick)
-        end_reason = self._check_recovery(alert, tick_counts, tick.at) if tick_counts else None
+        end_reason = self._check_recovery(alert, tick_counts, tick.at, counter_set) if tick_counts else None
         if end_reason is not None:
             return self._close_alert(alert, end_reason, tick.at, counter_set)
         if alert.failing_seconds < SUSTAINED_SECONDS or (alert.incident is None and alert.calm_since is not None):
@@ -290,7 +289,9 @@ class TableIncidents:
         decision, ticket = severity_of(alert, counter_set), self._context_of(alert).ticket
         return ("ticket", ticket) if decision[0] == "page" and ticket else decision
 
-    def _check_recovery(self, alert: CounterAlert, tick_counts: tuple[int, int], at: int) -> str | None:
+    def _check_recovery(
+        self, alert: CounterAlert, tick_counts: tuple[int, int], at: int, counter_set: CounterSet
+    ) -> str | None:
         """Update the alert's quiet period with a tick's counts, and return the reason to close it or None."""
         good, bad = tick_counts
         request_gap = (alert.asked_at - alert.since) / max(1, alert.good + alert.bad)
@@ -303,7 +304,7 @@ class TableIncidents:
         if alert.calm_since is None:
             alert.calm_since = at - 10.0
         alert.calm_good, alert.calm_bad = alert.calm_good + good, alert.calm_bad + bad
-        needed = QUIET_SECONDS[min(alert.returns, len(QUIET_SECONDS) - 1)]
+        needed = alert.quiet_seconds_needed(counter_set)
         return close_reason(
             at - alert.calm_since, needed, alert.calm_bad, alert.calm_good + alert.calm_bad, alert.failure_ratio
         )

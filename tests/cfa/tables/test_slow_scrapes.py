@@ -1,0 +1,26 @@
+"""A route's counts arrive through Prometheus, which scrapes each pod at its own time and only once in a while."""
+
+import pytest
+
+from cfa.config import CfaConfig
+from cfa.engine.evaluator import Evaluator
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
+from tests.cfa.world import START
+
+ROUTE = Series(vantage=Vantage.SERVER, host="shop/p", zone="", operation=OperationClass.CHECK, table="shop/cart")
+BEGIN, END = 120, 600
+
+
+@pytest.mark.parametrize("interval", [15, 60, 120])
+def test_one_failing_pod_of_three_pages_once_until_it_recovers(interval: int) -> None:
+    evaluator, notified = Evaluator(CfaConfig()), []
+    for second in range(0, END + 150, 5):
+        outcome = Outcome.SERVER_FAULT if second % interval == 0 and BEGIN < second <= END else Outcome.SUCCESS
+        reading = Reading(series=ROUTE, at=int(START + second), counts={outcome: 5 * interval})
+        readings = () if second % (interval // 3) else (reading,)
+        entry = FeedEntry(
+            cursor=1, received_at=START + second, host="collector", zone="", vantage=Vantage.SERVER, readings=readings
+        )
+        notified += [(event.notify, second > END) for event in evaluator.step(entry) if event.notify]
+    assert notified == [("trigger", False), ("resolve", True)]
