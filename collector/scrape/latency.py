@@ -2,7 +2,8 @@
 
 import re
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
+from itertools import pairwise
 from math import inf
 
 from collector.config.scrape import CountedRequests
@@ -18,6 +19,27 @@ _UNIT_BY_NAME = {
 }
 _SECONDS_BOUND_MAX = 1000
 """A histogram whose name has no unit is taken to be in seconds, as is usual, only if its bounds stay below this."""
+NATIVE_HINT = "a native histogram cannot be read, so the service must expose classic buckets and Prometheus keep them"
+
+
+def histogram_problem(counters: CountedRequests, bounds: Collection[float]) -> str:
+    """Return why the configured histogram, which has these bounds, gives no durations, or "" if it does."""
+    if not counters.duration:
+        return ""
+    if not any(bound < inf for bound in bounds):
+        return f"durations are not counted: {counters.duration} has no buckets with bounds; {NATIVE_HINT}"
+    if unit_ms(counters, bounds) is None:
+        return f"durations are not counted: the unit of {counters.duration} is unknown; set duration_unit"
+    return ""
+
+
+def is_countable(cumulative: Mapping[float, int]) -> bool:
+    """Return True if the counts by upper bound say how long requests took.
+
+    A native histogram shows only the bound +Inf. Counts that fall are a sum of histograms with different bounds.
+    """
+    counts = [cumulative[bound] for bound in sorted(cumulative)]
+    return min(cumulative) < inf and all(lower <= higher for lower, higher in pairwise(counts))
 
 
 def unit_ms(counters: CountedRequests, bounds: Iterable[float]) -> float | None:

@@ -10,7 +10,7 @@ import re
 from functools import lru_cache
 from math import isfinite
 
-from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError
+from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError, labels_of
 from collector.scrape.processes import ProcessSnapshot
 
 START, CPU = "process_start_time_seconds", "process_cpu_seconds_total"
@@ -77,6 +77,12 @@ def canonical_labels(labels: str) -> str:
 def without_bound(bucket: str) -> str:
     """Return the labels that all buckets of one histogram share, given one bucket's canonical labels."""
     return re.sub(r'(?<=[{,])le="[^"]*"', "", bucket)
+
+
+@lru_cache(maxsize=2 * SAMPLES_MAX)
+def bound_of(bucket: str) -> float:
+    """Return a bucket's upper bound, given its canonical labels."""
+    return parse_number(labels_of(bucket).get("le", "inf"))
 
 
 def parse_number(text: str) -> float:

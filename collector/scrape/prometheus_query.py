@@ -14,8 +14,9 @@ from collector.scrape.metrics_page import bucket_sample_name, counter_names
 from collector.scrape.series_tracker import PROCESS_LABELS
 
 PATH = "/api/v1/query"
-LOOKBACK = "2m"
+LOOKBACK_SECONDS = 120
 """The range of a query: two scrapes at Prometheus' default interval, so that one may fail."""
+LOOKBACK = f"{LOOKBACK_SECONDS // 60}m"
 _NEGATED = {"=": "!=", "!=": "=", "=~": "!~", "!~": "=~"}
 
 

@@ -13,7 +13,8 @@ from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import parse_matchers, parse_selector
 from collector.scrape import prometheus_query
 from collector.scrape.exposition import NotMetricsError
-from collector.scrape.metrics_page import bucket_sample_name, counter_names
+from collector.scrape.latency import NATIVE_HINT, histogram_problem
+from collector.scrape.metrics_page import bucket_sample_name, counter_names, parse_number
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.prometheus_response import QueryResponse, QuerySeries, parse_response
@@ -78,13 +79,16 @@ class PrometheusServer:
     def read(self, text: str, at: float) -> ScrapeResult:
         """Return each component's increase since the last response, or a problem if it cannot be complete."""
         response = parse_response(text)
-        counters = response.named(*counter_names(parse_selector(self._config.total)[0]))
-        if not counters:
-            return ScrapeResult(problem="no_such_counter", detail=self._config.total)
+        name, _ = parse_selector(self._config.total)
+        if not (counters := response.named(*counter_names(name))):
+            hint = f"; {NATIVE_HINT}" if name.endswith("_count") else ""
+            return ScrapeResult(problem="no_such_counter", detail=self._config.total + hint)
         buckets = response.named(bucket_sample_name(self._config.duration))
         builds = _builds(response.named(self._config.build_info or ""), self._config.version_label or "version")
         tracks = _with_known_build([*counter_tracks(counters), *histogram_tracks(buckets)], builds)
         progress = self._tracker.advance(tracks, is_complete=not response.warning)
+        if tracks and (behind := self._tracker.newest - progress.newest) > prometheus_query.LOOKBACK_SECONDS:
+            return ScrapeResult(problem="stale_page", detail=f"the samples' clock was set back by {behind:.0f} s")
 
         def commit() -> None:
             self._tracker.commit(progress)
@@ -97,12 +101,16 @@ class PrometheusServer:
             readings=self._readings(progress.increases, builds, at),
             problem="partial_response" if response.warning else "",
             detail=response.warning,
+            warning=self._check_histogram(buckets) if self._reads_buckets else "",
             commit=commit,
         )
 
+    def _check_histogram(self, buckets: Iterable[QuerySeries]) -> str:
+        return histogram_problem(self._config, {parse_number(series.metric.get("le", "inf")) for series in buckets})
+
     def _readings(self, increases: Iterable[Increase], builds: _Builds, at: float) -> tuple[Reading, ...]:
         """Sum the increases by the labels that matter, and convert the sums to readings."""
-        sums: Counter[tuple[str, str | None, tuple[str, ...]]] = Counter()
+        sums: Counter[tuple[str, str | None, tuple[str, ...], tuple[str, ...]]] = Counter()
         for track, sampled_at, counts in increases:
             values = tuple(track.labels.get(label, "") for label in self._labels)
             if self._config.build_info:
@@ -111,10 +119,12 @@ class PrometheusServer:
                 version = track.labels.get(self._config.version_label or "", "")
             for bound, count in zip(track.bounds or (None,), counts, strict=True):
                 if count or bound:
-                    sums[version, bound, values] += count
+                    sums[version, bound, track.bounds, values] += count
         by_version: dict[str, dict[str, int]] = {}
-        for (version, bound, values), count in sums.items():
-            labels = dict(zip(self._labels, values, strict=True)) | ({"le": bound} if bound else {})
+        for (version, bound, bounds, values), count in sums.items():
+            labels = dict(zip(self._labels, values, strict=True))
+            if bound:  # histograms with different bounds cannot be added
+                labels |= {"le": bound, "__bounds__": " ".join(bounds)}
             by_version.setdefault(version, {})[_format_labels(labels)] = count
         return self._service.readings(by_version, at)
 
@@ -174,7 +184,8 @@ class SummedDurations:
         def commit() -> None:
             self._period_end = max(self._period_end, oldest_end) + WINDOW_SECONDS
 
-        return ScrapeResult(readings=readings, commit=commit)
+        bounds = {parse_number(series.metric.get("le", "inf")) for series in response.data.result}
+        return ScrapeResult(readings=readings, warning=histogram_problem(self._config, bounds), commit=commit)
 
 
 class PrometheusSurvey(ServiceServer):

@@ -7,7 +7,7 @@ doubt, the scraper fetches several more at once (a *burst*), and their order sho
 
 from collections.abc import Sequence
 from itertools import pairwise
-from math import inf
+from math import inf, isfinite
 from typing import NamedTuple
 
 from collector.scrape import deltas
@@ -25,6 +25,8 @@ GONE_AFTER_SECONDS = 60.0
 """Counting also resumes when the confused replicas have not responded for this long, as after a deployment."""
 FORGET_AFTER_SECONDS = 3600.0
 """A replica that has not responded for this long is forgotten."""
+LEAP_MIN = 1000
+"""Counters that more than double between two pages, and grow by this much, may be those of an older replica."""
 
 
 class _Replica(NamedTuple):
@@ -35,6 +37,8 @@ class _Replica(NamedTuple):
     seen_at: float
     pages_to_skip: int = 0
     """Above 0 if several processes have shown this start time."""
+    highest: float = 0.0
+    """The highest sum of all counters that a page with this start time has had."""
 
 
 class Replicas:
@@ -53,12 +57,16 @@ class Replicas:
         recent = self._last_scrape_at - GONE_AFTER_SECONDS
         if any(known.pages_to_skip and (known is replica or known.seen_at > recent) for known in self._known.values()):
             return True
-        return self._strangers >= STRANGERS_MAX if replica is None else _is_another_process(replica.page, page)
+        if replica is None:
+            return self._strangers >= STRANGERS_MAX
+        return _is_another_process(replica.page, page) or _has_returned(replica, page)
 
     def is_in_doubt(self, page: ProcessSnapshot) -> bool:
-        """Return True if a burst is needed before the page is counted: it is a new replica's, or a counter fell."""
+        """Return True if a burst is needed before the page is counted: it is a new replica's, or counters jumped."""
         replica = self._replica_of(page)
-        return not self.is_indistinct(page) and (replica is None or _has_fallen(replica.page, page))
+        if self.is_indistinct(page):
+            return False
+        return replica is None or _has_fallen(replica.page, page) or _is_leap(replica.baseline, _total(page.counts))
 
     def learn(self, pages: Sequence[ProcessSnapshot], at: float) -> None:
         """Learn the replicas from pages that were fetched one right after the other."""
@@ -69,7 +77,7 @@ class Replicas:
                 else:
                     self._known[page.start] = _Replica(self._baseline_for(page) or page.counts, page, at)
         for start in {self._key(page) for page in pages}:
-            if not _never_fall([page for page in pages if self._key(page) == start]):
+            if _are_several(self._known[start].page, [page for page in pages if self._key(page) == start]):
                 self._known[start] = self._known[start]._replace(seen_at=at, pages_to_skip=STEADY_PAGES)
         self._last_scrape_at = at
 
@@ -81,12 +89,13 @@ class Replicas:
         """Make the page its replica's baseline, once its increases are stored."""
         replica, is_indistinct = self._replica_of(page), self.is_indistinct(page)
         pages_to_skip = max(0, replica.pages_to_skip - 1) if replica else 0
-        if is_indistinct and replica and _has_fallen(replica.page, page):
+        if is_indistinct and replica and (_has_fallen(replica.page, page) or _has_returned(replica, page)):
             pages_to_skip = STEADY_PAGES
         has_history = replica is not None and replica.seen_at < at
         self._strangers = 0 if has_history else self._strangers + 1
         baseline = deltas.next_baseline(replica.baseline if replica and not is_indistinct else None, page.counts)
-        self._known[self._key(page)] = _Replica(baseline, page, at, pages_to_skip)
+        highest = max(replica.highest if replica else 0.0, _total(page.counts))
+        self._known[self._key(page)] = _Replica(baseline, page, at, pages_to_skip, highest)
         if pages_to_skip and self._key(page) in self._aliases.values():
             del self._known[self._key(page)]  # it did not waver after all: the next burst sees two replicas
         self._known = {key: known for key, known in self._known.items() if at - known.seen_at < FORGET_AFTER_SECONDS}
@@ -133,6 +142,26 @@ def _has_fallen(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:
 
 def _never_fall(pages: Sequence[ProcessSnapshot]) -> bool:
     return not any(_has_fallen(before, after) for before, after in pairwise(pages))
+
+
+def _are_several(stored: ProcessSnapshot, burst: Sequence[ProcessSnapshot]) -> bool:
+    """Return True if counters fall within a burst, or if they fell before it and are back at once."""
+    is_back = _has_fallen(stored, burst[0]) and not _has_fallen(stored, burst[-1])
+    return is_back or not _never_fall(burst)
+
+
+def _total(page: ScrapedPage) -> float:
+    return sum(filter(isfinite, page.counters.values()))
+
+
+def _is_leap(baseline: ScrapedPage, total: float) -> bool:
+    before = _total(baseline)
+    return total - before > max(before, LEAP_MIN)
+
+
+def _has_returned(replica: _Replica, page: ProcessSnapshot) -> bool:
+    """Return True if the counters leap back to where they were before a seeming restart, which was a failover."""
+    return _is_leap(replica.baseline, replica.highest) and _total(page.counts) >= replica.highest
 
 
 def _is_another_process(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:

@@ -61,6 +61,7 @@ class Scraper:
         self._states: dict[str, TargetState] = {}
         self._date_headers: dict[str, tuple[str, float]] = {}
         """Each target's last Date header, and the time at which it first had that value."""
+        self._warnings: set[tuple[str, str]] = set()
         self._gaps = ScrapeGaps()
         components_per_service = [ServiceComponents(counters) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(
@@ -129,6 +130,9 @@ class Scraper:
             TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, _component(target), result.detail)
         elif not result.problem and target.role == "server":
             TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, _component(target))
+        if result.warning and (target.name, result.warning) not in self._warnings:
+            self._warnings.add((target.name, result.warning))
+            logger.warning("server %s: %s", target.name, result.warning)
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)

@@ -23,6 +23,9 @@ Values = tuple[float, ...]
 Sample = tuple[float, ...]
 """A time followed by values. A counter's samples have this form as parsed, so they need not be copied."""
 
+_Scrape = tuple[tuple[str | None, ...], float]
+"""A process and the time of one of its scrapes."""
+
 
 class Track(NamedTuple):
     """The samples of one counter, with one value each, or of one histogram, with a value for each of ``bounds``."""
@@ -53,6 +56,9 @@ class Progress:
     """The increases in one response, and the baselines that apply once they are stored."""
 
     newest: float
+    is_complete: bool
+    resumed: set[_Scrape]
+    """The scrapes of known processes whose previous scrape is too old to be in a response, as after an outage."""
     increases: list[Increase] = field(default_factory=list)
     baselines: dict[str, _Baseline] = field(default_factory=dict)
 
@@ -97,12 +103,15 @@ class SeriesTracker:
         self._baselines: dict[str, _Baseline] = {}
         self._began_at = inf
         """The newest sample of the first response. Requests up to then are history."""
+        self._was_complete = False
+        self._resumed: set[_Scrape] = set()
         self.newest = 0.0
 
     def advance(self, tracks: Sequence[Track], *, is_complete: bool = True) -> Progress:
         """Return the increases since the last commit. An incomplete response cannot prove that a series is new."""
-        progress = Progress(max((track.samples[-1][0] for track in tracks), default=0.0))
-        began_at = progress.newest if self._began_at == inf else self._began_at
+        newest = max((track.samples[-1][0] for track in tracks), default=0.0)
+        progress = Progress(newest, is_complete, set(self._resumed))
+        began_at = newest if self._began_at == inf else self._began_at
         unproven: dict[str, Track] = {}
         for track in tracks:
             key = self._identity(track)
@@ -111,6 +120,8 @@ class SeriesTracker:
                 baseline = _first_baseline(track, began_at)
             elif baseline.bounds != track.bounds:
                 baseline = _Baseline(track.samples[-1], track.bounds)
+            elif self._was_complete and _resumes(track, baseline):
+                progress.resumed.add((process_of(track.labels), track.samples[0][0]))
             progress.baselines[key] = _follow(track, baseline, began_at, progress.increases)
             if baseline.first_at == track.samples[0][0]:
                 unproven[key] = track
@@ -124,8 +135,9 @@ class SeriesTracker:
             return
         if self._began_at == inf:
             self._began_at = progress.newest
-        self.newest = progress.newest
+        self.newest, self._was_complete = progress.newest, progress.is_complete
         cutoff = progress.newest - FORGET_AFTER_SECONDS
+        self._resumed = {scrape for scrape in progress.resumed if scrape[1] > cutoff}
         self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.last[0] > cutoff}
         self._baselines.update(progress.baselines)
 
@@ -142,6 +154,11 @@ def _first_baseline(track: Track, began_at: float) -> _Baseline:
     return _Baseline(track.samples[0], track.bounds, first_at=track.samples[0][0])
 
 
+def _resumes(track: Track, baseline: _Baseline) -> bool:
+    """Return True if all of a known series' samples are new. After only one scrape, its siblings may have been late."""
+    return baseline.last[0] < track.samples[0][0] and baseline.last[0] != baseline.first_at
+
+
 def _follow(track: Track, baseline: _Baseline, began_at: float, increases: list[Increase]) -> _Baseline:
     """Append the increases of the samples after the baseline, and return the new baseline."""
     if track.samples[-1][0] <= baseline.last[0]:
@@ -153,8 +170,9 @@ def _follow(track: Track, baseline: _Baseline, began_at: float, increases: list[
         at, values = sample[0], sample[1:]
         if _has_dropped(counted, values):
             kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][1:], values)
-            if at - counted_at < (REPLICA_SKEW_SECONDS if kept_rising else SAME_SCRAPE_SECONDS):
-                continue  # no restart: the other server of a pair is slightly behind
+            is_close = at - counted_at < REPLICA_SKEW_SECONDS or 2 * sum(values) > sum(counted)
+            if at - counted_at < SAME_SCRAPE_SECONDS or (kept_rising and is_close):
+                continue  # no restart: the other server of a pair is slightly behind, or its clock is ahead
             counted = (0.0,) * len(values)
         if values != counted and at > began_at:
             counts = tuple(int(value) - int(before) for before, value in zip(counted, values, strict=True))
@@ -170,11 +188,11 @@ def _has_dropped(before: Values, after: Values) -> bool:
 def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], progress: Progress) -> None:
     """Count the first sample of each series that provably began at zero, such as a route's first failures.
 
-    The proof is another series of the same scrape that also has an earlier sample: the process was scraped before, and
+    The proof is another series of the same scrape that also had an earlier sample: the process was scraped before, and
     did not have this series then. A process that is newly discovered or relabelled has no such series.
     """
     processes = {process_of(track.labels) for track in candidates.values()}
-    repeated_scrapes = {
+    repeated_scrapes = progress.resumed | {
         (process, sample[0])
         for track in tracks
         if (process := process_of(track.labels)) in processes

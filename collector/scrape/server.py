@@ -14,6 +14,7 @@ class ScrapeResult:
 
     ``readings`` holds the request counts since the previous scrape. ``problem`` is a short code if the scrape gave no
     usable data, and ``detail`` is a human-readable explanation. ``skipped`` counts unrecognised samples.
+    ``warning`` says what is not counted although the scrape succeeded.
 
     Call ``commit`` once the readings are stored, to make this scrape the baseline for the next one. If it is not
     called, the next scrape is compared with the old baseline, and so includes these requests again.
@@ -27,6 +28,7 @@ class ScrapeResult:
     skipped: int = 0
     problem: str = ""
     detail: str = ""
+    warning: str = ""
     commit: Callable[[], None] = lambda: None
     confirm: "Callable[[Sequence[str]], ScrapeResult] | None" = None
 

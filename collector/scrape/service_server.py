@@ -16,8 +16,8 @@ from collector.config.selector import match_all, parse_matchers, parse_selector
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape import deltas, metrics_page
 from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
-from collector.scrape.latency import to_ledger_buckets, unit_ms
-from collector.scrape.metrics_page import parse_number, without_bound
+from collector.scrape.latency import histogram_problem, is_countable, to_ledger_buckets, unit_ms
+from collector.scrape.metrics_page import bound_of, without_bound
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.replicas import INDISTINCT, Replicas
@@ -82,7 +82,11 @@ class ServiceServer:
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
         if process.counters and (missing := self.missing_labels(list(process.counters))):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
-        return ScrapeResult(readings=self.readings(self._increases_by_version(process), at), commit=commit)
+        return ScrapeResult(
+            readings=self.readings(self._increases_by_version(process), at),
+            warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if process.counters else "",
+            commit=commit,
+        )
 
     def readings(self, increases_by_version: Mapping[str, Mapping[str, int]], at: float) -> tuple[Reading, ...]:
         """Convert the increases of counters and buckets, by software version and label set, to ledger readings."""
@@ -184,7 +188,7 @@ class ServiceServer:
 
     def _latencies(self, increases: Mapping[str, int], version: str | None) -> dict[Series, tuple[int, ...]]:
         """Return the latency histogram of each component's successful requests."""
-        by_series: dict[Series, Counter[float]] = {}
+        histograms: dict[tuple[str, str], Counter[float]] = {}
         for sample, increase in increases.items():
             labels = labels_of(sample)
             if (
@@ -192,12 +196,14 @@ class ServiceServer:
                 and self._outcome(labels) is Outcome.SUCCESS
                 and (table := self._components.table(labels))
             ):
-                bound = parse_number(labels["le"])
-                by_series.setdefault(self._series(table, version), Counter())[bound] += increase
+                histograms.setdefault((table, without_bound(sample)), Counter())[bound_of(sample)] += increase
+        by_table: dict[str, list[tuple[int, ...]]] = {}
+        for (table, _), by_bound in histograms.items():
+            if is_countable(by_bound) and (unit := unit_ms(self._config, by_bound)):
+                buckets = to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()})
+                by_table.setdefault(table, []).append(buckets)
         return {
-            series: to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()})
-            for series, by_bound in by_series.items()
-            if (unit := unit_ms(self._config, by_bound))
+            self._series(table, version): tuple(map(sum, zip(*rows, strict=True))) for table, rows in by_table.items()
         }
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:

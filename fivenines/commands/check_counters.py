@@ -15,10 +15,10 @@ import msgspec
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import parse_selector
-from collector.scrape.exposition import NotMetricsError, labels_of
+from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
-from collector.scrape.latency import unit_ms
-from collector.scrape.metrics_page import list_counters, parse_number
+from collector.scrape.latency import histogram_problem, unit_ms
+from collector.scrape.metrics_page import bound_of, list_counters
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.prometheus_server import PrometheusSurvey
 from collector.scrape.reading import read_confirmed
@@ -106,7 +106,9 @@ def _check_histogram(
     if missing := server.missing_labels(buckets):
         remedy = "add the label, or remove duration"
         return f"the histogram {counters.duration} has no label {', '.join(missing)}; {remedy}", "no_such_label"
-    bounds = sorted({parse_number(labels_of(bucket).get("le", "inf")) for bucket in buckets} - {inf})
+    bounds = sorted(set(map(bound_of, buckets)) - {inf})
+    if not bounds:
+        return histogram_problem(counters, bounds), "no_such_histogram"
     if (unit := unit_ms(counters, bounds)) is None:
         return (
             f"the unit of {counters.duration} is unknown (bounds {_format_bounds(bounds)}); set duration_unit: ms or s",

@@ -1,6 +1,7 @@
 """A service's counters as Prometheus reports them: late batches, restarts, new series and redundant servers."""
 
 import json
+from itertools import cycle
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
@@ -9,6 +10,7 @@ import pytest
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.prometheus_query import query_url
 from collector.scrape.prometheus_server import PrometheusServer, PrometheusSurvey
+from fivenines_core.wire.latency_limit import buckets_within
 from tests.collector.test_service_server import TARGET, Ledger
 
 
@@ -163,3 +165,74 @@ def test_a_response_without_usable_data_gives_the_reason() -> None:
         through_prometheus().read("<html>")
     assert through_prometheus().read(response()).problem == "no_such_counter"
     assert through_prometheus(part="path").read(response(series({100: 1}))).problem == "no_such_label"
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_failures_that_began_while_prometheus_was_away_count_like_the_successes(first: int) -> None:
+    """After ten minutes, no response shows the earlier scrapes any more. Either batch may arrive first."""
+    later = [series({700: 3000}), series({700: 4000}, code="500")]
+    assert counted(response(series({85: 900, 100: 1000})), response(later[first]), response(*later)) == {
+        "success": 2000,
+        "server_fault": 4000,
+    }
+
+
+def test_first_failures_count_if_scrapes_are_two_minutes_apart() -> None:
+    assert counted(
+        response(series({100: 1000})),
+        response(series({220: 1100}), series({220: 60}, code="500")),
+    ) == {"success": 100, "server_fault": 60}
+
+
+def test_a_series_that_a_partial_response_lacked_is_not_new_after_a_gap() -> None:
+    assert counted(
+        response(series({85: 900, 100: 1000}), warnings=["one store did not respond"]),
+        response(series({700: 3000}), series({700: 4000}, code="500")),
+    ) == {"success": 2000}
+
+
+def test_a_pair_whose_clocks_differ_counts_once() -> None:
+    """One request a second. The second server's clock is 40 seconds ahead."""
+    turns = (
+        response(series({at + ahead: 50_000 + at for at in range(now - 105, now + 1, 15)}))
+        for now, ahead in zip(range(1000, 1300, 15), cycle((0, 0, 0, 0, 40)))
+    )
+    assert counted(*turns) == {"success": 285}
+
+
+def test_samples_from_a_clock_that_was_set_back_are_reported_and_counted_later() -> None:
+    ledger = through_prometheus()
+    ledger.read(response(series({1000: 10}, code="500")))
+    assert ledger.read(response(series({400: 20, 415: 30}, code="500"))).problem == "stale_page"
+    assert not ledger.read(response(series({1000: 50, 1015: 60}, code="500"))).problem
+    assert ledger.counts == {"shop/a": {"server_fault": 50}}
+
+
+def test_pods_with_different_bounds_make_no_request_slow() -> None:
+    """A deployment changes the buckets, and every request takes 200 ms."""
+    ledger = through_prometheus(duration="shop_request_seconds")
+
+    def pods(samples: dict[float, int]) -> str:
+        buckets = [
+            series(samples, __name__="shop_request_seconds_bucket", le=bound, instance=pod)
+            for pod, bounds in (("old", ("0.3", "1.2", "+Inf")), ("new", ("0.5", "2", "+Inf")))
+            for bound in bounds
+        ]
+        return response(series(samples), *buckets)
+
+    ledger.read(pods({85: 5, 100: 5}))
+    (reading,) = ledger.read(pods({85: 5, 100: 5, 115: 45})).readings
+    assert (sum(reading.latency), sum(reading.latency[buckets_within(500) :])) == (80, 0)
+
+    summed = {"0.3": 40, "0.5": 30, "1.2": 40, "2": 30, "+Inf": 70}
+    sums = [{"metric": {"route": "/a", "code": "200", "le": le}, "value": [130, str(n)]} for le, n in summed.items()]
+    assert not ledger.server.durations.read(response(*sums), 130).readings
+
+
+def test_a_histogram_without_classic_buckets_is_reported_while_requests_count() -> None:
+    ledger = through_prometheus(duration="shop_request_seconds")
+    assert not ledger.read(response(series({100: 1}))).warning  # the first query omits the buckets
+    assert "native histogram" in ledger.read(response(series({100: 1, 115: 2}))).warning
+    assert not ledger.read(response(series({115: 2}), bucket("1", {115: 2}), bucket("+Inf", {115: 2}))).warning
+    assert ledger.counts == {"shop/a": {"success": 1}}
+    assert "native histogram" in through_prometheus(total="shop_seconds_count").read(response()).detail

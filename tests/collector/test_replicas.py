@@ -105,6 +105,50 @@ def test_a_failover_to_a_twin_counts_no_past_and_counting_resumes(start):
     assert balancer.problem == ""
 
 
+@pytest.mark.parametrize(("usual", "rare"), [(100_000, 3000), (3000, 100_000)])
+def test_a_replica_with_little_weight_and_no_start_time_adds_no_past(usual, rare):
+    balancer = Balancer(*[Replica(usual, 0)] * 99, Replica(rare, 0))
+    balancer.replicas = balancer.replicas[-2:]
+    good, _ = balancer.scrape(300)
+    assert 0 < good <= 3000
+
+
+def test_a_return_from_the_standby_counts_no_past():
+    """Without start times, the failover itself looks like a restart."""
+    primary = Replica(100_000, 1200)
+    balancer = Balancer(primary)
+    balancer.scrape(3)
+    balancer.use(Replica(0, 0))
+    before = balancer.scrape(5)
+    balancer.use(primary)
+    assert balancer.scrape(STEADY_PAGES + 1) == before
+    assert balancer.problem == INDISTINCT
+    assert balancer.scrape(2) == (before[0] + 20, before[1] + 2)
+
+
+@pytest.mark.parametrize("start", ["", f"{START} 900"])
+def test_a_surge_of_failures_counts(start):
+    replica = Replica(1000, 5, start)
+    balancer = Balancer(replica)
+    balancer.scrape(1)
+    replica.counts[500] += 50_000
+    assert balancer.scrape(1) == (10, 50_001)
+
+
+@pytest.mark.parametrize("seed", [None, 1, 2, 3])
+def test_a_rolling_deployment_of_three_replicas_counts_nothing_twice(seed):
+    replicas = [Replica(50_000 * n, 700, f"{START} {900 + n}") for n in (1, 2, 3)]
+    balancer = Balancer(*replicas, seed=seed)
+    balancer.scrape(20)
+    for n in range(3):
+        replicas[n] = Replica(0, 0, f"{START} {balancer.at - 20}")
+        balancer.use(*replicas, seed=seed)
+        good, bad = balancer.scrape(20)
+        assert balancer.problem == ""
+    assert 0.85 * 240 < bad <= 240
+    assert good == 10 * bad
+
+
 def test_the_cpu_time_gives_away_twins_with_equal_counts():
     twins = [Replica(1000, 5, f"{START} 900\nprocess_cpu_seconds_total {cpu}") for cpu in (7.1, 7.3)]
     balancer = Balancer(*twins)

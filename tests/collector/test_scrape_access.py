@@ -1,6 +1,7 @@
 """Counters behind a login, TLS or a redirect, and what the preflight says about histograms."""
 
 import ssl
+from itertools import count
 
 import pytest
 from aiohttp import web
@@ -10,8 +11,10 @@ from collector.scrape.latency import to_ledger_buckets, unit_ms
 from fivenines.commands.check_counters import check_counters
 from fivenines.config.counters import Counters
 from fivenines_core.wire.latency_limit import buckets_within
+from tests.collector.samples import running
 from tests.collector.test_doors import Authority
 from tests.collector.test_replicas import serving
+from tests.collector.test_servers import counted, eventually
 from tests.collector.test_service_counters import watched
 
 PAGE = 'shop_requests_total{route="/cart",code="200"} 3\n'
@@ -142,3 +145,26 @@ async def test_the_preflight_compares_the_bounds_with_the_limit(config_of, limit
         )
     assert result.problem == problem
     assert message in result.message
+
+
+async def test_a_native_histogram_on_a_page_is_reported_and_not_counted_as_fast(config_of, caplog):
+    """The text format shows only its last bucket."""
+    served = count()
+
+    async def page(_request):
+        labels, number = 'route="/cart",code="200"', next(served)
+        return web.Response(
+            text=f'shop_requests_total{{{labels}}} {number}\ntook_bucket{{{labels},le="+Inf"}} {number}'
+        )
+
+    async with serving(page) as port:
+        config = watched(config_of, scrape=f"127.0.0.1:{port}", duration="took")
+        (result,) = await check_counters(config)
+        async with running(config) as client:
+            await eventually(client, lambda entries: sum(counted(entries).values()) >= 3)
+            rows = await client.rows(vantage="server")
+    assert result.problem == "no_such_histogram"
+    assert "native histogram" in result.message
+    assert caplog.text.count("native histogram") == 1
+    assert rows
+    assert not any(any(row.latency) for row in rows)
