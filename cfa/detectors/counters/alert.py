@@ -9,7 +9,7 @@ A failure is noticed some time after it begins. Its start, the *change point*, i
 through the recent counts. Those are kept in *slots*, each of which covers ten seconds or a minute.
 """
 
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from itertools import pairwise
 from typing import Any
 
@@ -162,11 +162,15 @@ class CounterAlert:
             self.spell_at = at
         self.failed_at = at
 
-    def recent_ratio_low(self, counter_set: CounterSet) -> float:
-        """Return the lower confidence bound of the failure ratio in the last :data:`RECENT_SECONDS`."""
+    def with_recent_ratio(self, incident: Incident, counter_set: CounterSet) -> Incident:
+        """Return the incident with the failure ratio of the last :data:`RECENT_SECONDS`, if that is surely higher.
+
+        Causes are compared with this, so that hours of explained failures do not dilute a new and worse fault.
+        """
         now = counter_set.at or 0
         bad, requests = _totals(counter_set, self.rows, now - RECENT_SECONDS, now)
-        return jeffreys_interval(bad, requests)[0] if requests else 0.0
+        ratio_low = max(incident.evidence.share_low, jeffreys_interval(bad, requests)[0] if requests else 0.0)
+        return replace(incident, evidence=replace(incident.evidence, share_low=ratio_low))
 
     def quiet_seconds_needed(self, counter_set: CounterSet) -> float:
         """Return the time without failures after which the alert may close.

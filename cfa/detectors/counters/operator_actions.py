@@ -42,6 +42,8 @@ class CounterTriage:
         self._actions_to_replay: deque[tuple[RecordedAction, float]] = deque()
         self._causes_to_replay: deque[CausesAtTick] = deque()
         self._committed_tick = 0.0
+        self._counter_set: CounterSet | None = None
+        """Set by :meth:`replay_actions`, which runs before every tick and every new action."""
 
     def _expand_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
         """Return ``scope`` together with the wider scopes that contain it, including the table's group."""
@@ -60,7 +62,10 @@ class CounterTriage:
             for triaged in self.triage.incidents.values()
             if triaged.incident.id in other_ids
         )
-        return [cause.id for cause in (*self.causes, *causes_of(others, at)) if cause.explains(incident)]
+        causes = [cause for cause in (*self.causes, *causes_of(others, at)) if cause.explains(incident)]
+        if causes and alert and self._counter_set:
+            incident = alert.with_recent_ratio(incident, self._counter_set)
+        return [cause.id for cause in causes if cause.explains(incident)]
 
     def start_replay(self, actions: Iterable[RecordedAction], inputs: TableInputs, at: float) -> None:
         """Queue the actions and causes that the previous process run recorded from tick ``at`` on, for replay."""
@@ -79,6 +84,7 @@ class CounterTriage:
 
     def replay_actions(self, counter_set: CounterSet) -> list[IncidentEvent]:
         """Reapply the recorded actions that belong to the latest tick or an earlier one."""
+        self._counter_set = counter_set
         events: list[IncidentEvent] = []
         while self._actions_to_replay and self._actions_to_replay[0][1] <= (counter_set.at or 0):
             events += self.apply_action(self._actions_to_replay.popleft()[0], counter_set)

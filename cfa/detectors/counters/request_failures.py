@@ -197,15 +197,10 @@ class RequestFailureDetector:
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain the alert's current run of failures.
 
-        Failures from before a pause are not considered, because they may have had another cause. The last minute is
-        considered on its own too, so that hours of explained failures do not dilute a new and worse fault.
+        Failures from before a pause are not considered, because they may have had another cause.
         """
-        ratio_low = max(incident.evidence.share_low, alert.recent_ratio_low(self.counter_set))
-        incident = replace(
-            incident,
-            first_failure_at=max(incident.first_failure_at, alert.spell_at),
-            evidence=replace(incident.evidence, share_low=ratio_low),
-        )
+        incident = alert.with_recent_ratio(incident, self.counter_set)
+        incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
         own_ids = self.incidents.ids_of(alert.vantage)
         others = (
             triaged.view(triaged.incident)

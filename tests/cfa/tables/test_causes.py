@@ -12,8 +12,8 @@ from cfa.engine.counters import runner as lanes
 from cfa.engine.counters.source import Entry
 from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import BlastRadius, Incident, IncidentEvidence
-from tests.cfa.tables.feeding import BEGIN
-from tests.cfa.tables.test_lane import Collector, dying, live, outcome, story
+from tests.cfa.tables.feeding import BEGIN, Feeding
+from tests.cfa.tables.test_lane import TABLES, Collector, dying, live, outcome, story
 from tests.cfa.tables.test_operated import lines, told
 
 OUTAGE = Incident(
@@ -91,6 +91,28 @@ async def test_a_table_that_fails_on_when_its_cause_is_over_is_paged(
     found = await lived(tmp_path, (11, OUTAGE), (13, closed(OUTAGE, BEGIN + 65.0)))
     assert told(found) == [("resolve", 1), ("trigger", 1)]
     assert ("paged", "not_explained", None) in lines(found["incidents"][0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("later_failures", "notified"), [(8, []), (40, [("trigger", 1)])])
+async def test_a_table_that_gets_worse_pages_however_long_it_was_explained(
+    tmp_path: Path, later_failures: int, notified: list[tuple[str, int]]
+) -> None:
+    """The cause explains that 8 of 40 requests fail. The last 50 seconds hardly change the incident's overall ratio."""
+    mild = replace(OUTAGE, first_failure_at=float(BEGIN), blast_radius=BlastRadius(share_of_region=0.2))
+    canaries, feeding, numbers = Canaries(tmp_path, (0, mild)), Feeding(), (2 * TABLES - 2, 2 * TABLES - 1)
+    feeding.register([f"orders-{n}" for n in range(TABLES)])
+    canaries.feeding, canaries.entries = (
+        feeding,
+        [
+            feeding.entry(
+                BEGIN + 10 * n + 1.0,
+                {"success": dict.fromkeys(numbers, 40 - bad), "timeout": dict.fromkeys(numbers, bad)},
+            )
+            for n, bad in enumerate([8] * 30 + [later_failures] * 5)
+        ],
+    )
+    assert told(outcome(tmp_path, await live(tmp_path, canaries))) == notified
 
 
 async def test_a_cause_that_comes_after_the_page_changes_nothing(tmp_path: Path) -> None:
