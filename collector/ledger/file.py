@@ -14,6 +14,11 @@ from fivenines_core.io.durable_files import make_folder
 from fivenines_core.wire.series import Series
 
 FILE_NAME = "ledger.db"
+_STAND_IN_ROWS = {
+    **dict.fromkeys(("identity", "senders", "health_spans", "exclusions", "streams", "series", "sqlite_sequence"), ""),
+    "running": "WHERE series IN (SELECT id FROM main.series)",
+    "feed": "ORDER BY cursor DESC LIMIT 100",
+}
 
 
 class LedgerError(OSError):
@@ -95,21 +100,37 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
         database.executescript(";\n".join(script))
 
 
-def open_stand_in(path: Path) -> sqlite3.Connection:
-    """Return a read-only copy in memory of what a start needs, for a ledger that cannot be opened on a full disk."""
+def open_stand_in(path: Path, name: str) -> sqlite3.Connection:
+    """Return a read-only copy in memory of what a start needs, for a ledger that a full disk keeps from being used.
+
+    Damaged tables stay empty. ``name`` is the ledger's name according to its journal, or an empty string.
+    """
     database = open_for_writing(Path(":memory:"))
     database.execute("PRAGMA locking_mode = EXCLUSIVE")  # needs no file for the WAL's index
     if path.exists() and path.stat().st_size:
-        database.execute("ATTACH ? AS file", (str(path),))
-        present = {name for (name,) in database.execute("SELECT name FROM file.sqlite_master")}
-        for table in present & {"identity", "senders", "health_spans", "exclusions", "streams", "series", "running"}:
-            database.execute(f"INSERT OR REPLACE INTO main.{table} SELECT * FROM file.{table}")  # noqa: S608
-        if "feed" in present:
-            database.execute("INSERT INTO main.sqlite_sequence SELECT * FROM file.sqlite_sequence")
-            database.execute("INSERT INTO main.feed SELECT * FROM file.feed ORDER BY cursor DESC LIMIT 100")
-        database.execute("DETACH file")
+        if name:
+            database.execute("UPDATE identity SET name = ?", (name,))
+        with _ignoring_damage():
+            database.execute("ATTACH ? AS file", (str(path),))
+            try:
+                present = {table for (table,) in database.execute("SELECT name FROM file.sqlite_master")}
+                for table in filter(present.__contains__, _STAND_IN_ROWS):
+                    with _ignoring_damage():
+                        rows = f"SELECT * FROM file.{table} {_STAND_IN_ROWS[table]}"  # noqa: S608
+                        database.execute(f"INSERT OR REPLACE INTO main.{table} {rows}")
+            finally:
+                database.execute("DETACH file")
     database.execute("PRAGMA query_only = ON")
     return database
+
+
+@contextlib.contextmanager
+def _ignoring_damage() -> Iterator[None]:
+    try:
+        yield
+    except sqlite3.DatabaseError as error:
+        if not is_damage(error):
+            raise
 
 
 def read_ledger_name(database: sqlite3.Connection) -> str:

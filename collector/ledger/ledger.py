@@ -73,21 +73,31 @@ class Ledger:
             on_error.pop_all()
 
     def _open(self) -> None:
-        """Open the file, repairing it if it is damaged, or a stand-in if the disk is full."""
+        """Open the file, repairing it if it is damaged, or a stand-in if the disk has no room for either."""
         rebuild.finish_replacement(self.path)
         try:
             self._load(open_for_writing(self.path))
         except (LedgerError, sqlite3.Error) as error:
             self._database.close()
-            if is_damage(error):
-                self.repair = rebuild.write_copy(self.path, self._journal.read_name(), damaged=True)
-                rebuild.replace_file(self.path, self.repair)
-                self._load(open_for_writing(self.path))
-            elif is_disk_failure(error):
-                self.record_failure(error.__cause__ or error)
-                self._load(open_stand_in(self.path))
-            else:
+            if not (is_damage(error) or is_disk_failure(error)):
                 raise
+            if is_damage(error) and self._try_repair():
+                self._load(open_for_writing(self.path))
+            else:
+                self.record_failure(error.__cause__ or error)
+                self._load(open_stand_in(self.path, self._journal.read_name()))
+
+    def _try_repair(self) -> bool:
+        """Repair the file before it is opened; return False if that has to wait, as for lack of space."""
+        name = self._journal.read_name()
+        try:
+            self.repair = rebuild.write_copy(self.path, name, damaged=True)
+        except LedgerError:
+            if not name:  # it may be another program's file
+                raise
+            return False
+        rebuild.replace_file(self.path, self.repair)
+        return True
 
     def _load(self, database: sqlite3.Connection) -> None:
         self._use(database)
@@ -116,8 +126,8 @@ class Ledger:
             self._pending.add(record, entry)
             self._pending.enforce_limits()
         is_replayed = bool(self._pending)
-        intake.has_lost_batches = bool(self._journal.lost_seconds or self.repair)
-        if self._journal.lost_seconds or (self.repair and "feed" in self.repair.incomplete):
+        intake.has_lost_batches = bool(self._journal.lost_seconds or self.repair or self.is_damaged)
+        if self._journal.lost_seconds or (self.repair and "feed" in self.repair.incomplete) or self._lacks_feed():
             intake.skip_lost_cursors(now)
         with self._noting_failure():
             if self._journal.lost_seconds and self.received_at:
@@ -128,6 +138,10 @@ class Ledger:
                 self._commit()
                 intake.uplink_filter = restore_uplink_filter(self._database, self.received_at)
         self._journal.reserve()
+
+    def _lacks_feed(self) -> bool:
+        """Return whether a stand-in is in use that could not tell which cursors were issued."""
+        return bool(self.problem) and not self._database.execute("SELECT 1 FROM feed").fetchone()
 
     def close(self) -> None:
         """Commit what is pending if that is possible, and unlock the folder."""
@@ -185,7 +199,7 @@ class Ledger:
         try:
             rebuild.finish_replacement(self.path)
             self._use(open_for_writing(self.path))
-            self.name = read_ledger_name(self._database)
+            self.name, self._intake.exclusions = read_ledger_name(self._database), self.sealer.exclusions
             for statement in ("INSERT OR REPLACE INTO probe VALUES (1, zeroblob(65536))", "DELETE FROM probe"):
                 with self.transaction() as database:
                     database.execute(statement)

@@ -18,6 +18,7 @@ from collector.ledger.file import database_path
 from collector.ledger.housekeeping import thin_failures
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
+from collector.queries.ledger import LedgerReader
 from fivenines.commands.ledger import ledger as commands
 from fivenines.commands.ledger_offline import repair_offline
 from fivenines_core.io.troubles import TROUBLES
@@ -200,3 +201,31 @@ def test_thinning_keeps_the_ends_of_each_outage_and_an_hourly_sample(tmp_path, m
         assert thin(5200) == [0, 70, 90, 3600, 6000, 6200, 6500]
         assert thin(1500) == [6200, 6500]
     assert stored_counts(tmp_path) == {Outcome.UNREACHABLE: 131}
+
+
+@pytest.mark.parametrize("table", ["header", "identity", "senders", "series", "feed", "sqlite_sequence"])
+async def test_a_damaged_ledger_on_a_full_disk_serves_the_feed_and_is_repaired_later(
+    original, tmp_path, monkeypatch, table
+):
+    folder = shutil.copytree(original, tmp_path / "copy")
+    ledger = Ledger(folder)
+    ledger.apply([success(41, at=START + 12_001)], at=START + 12_001, relaxed=True)
+    kill(ledger)
+    zero(folder, 1 if table == "header" else root_of(folder, table))
+    usual = rebuild.SPARE_BYTES
+    monkeypatch.setattr(rebuild, "SPARE_BYTES", 2**60)
+    with contextlib.closing(Ledger(folder)) as ledger:
+        writer, reader = LedgerWriter(ledger), LedgerReader(folder, feed_tail=ledger.feed_tail)
+        keeper = upkeep.FileUpkeep(ledger, writer, time.time)
+        await keeper.run_round(0)
+        assert ["free space" in each.detail for each in TROUBLES.reports() if not each.is_over] == [True]
+        await writer.submit(make_batch(42, at=START + 12_002), relaxed=True)
+        assert len((await reader.feed(41, 10))[1]) == 1
+        monkeypatch.setattr(rebuild, "SPARE_BYTES", usual)
+        await keeper.run_round(upkeep.REPAIR_RETRY_SECONDS)
+        assert writer.status.healthy
+        reader.close()
+        await writer.close()
+    assert stored_counts(folder) - stored_counts(original) == {Outcome.SUCCESS: 3, Outcome.UNREACHABLE: 1}
+    assert query(folder, "SELECT * FROM identity") == query(original, "SELECT * FROM identity")
+    assert verify([(folder, None)]).findings == []
