@@ -22,7 +22,6 @@ _SKIPPED = (
     "running.json",
     "given.json",  # it would make commands use the old folders, which resolved.json names
     "journal-complete-*",
-    LEDGER_JOURNAL,
     SCHEDULE_FILE,
 )  # fmt: skip
 _ONLY = {STATE: "*.json", CANARY: "*.checks.json"}

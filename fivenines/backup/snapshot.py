@@ -16,7 +16,7 @@ from pathlib import Path
 
 from collector.ledger.file import FILE_NAME as LEDGER_DATABASE
 from fivenines.backup.archive import Progress
-from fivenines.backup.layout import ENGINE_DATABASE, ConfigFiles, Layout
+from fivenines.backup.layout import ENGINE_DATABASE, LEDGER_JOURNAL, ConfigFiles, Layout
 from fivenines.backup.manifest import (
     CANARY,
     COLLECTOR,
@@ -57,6 +57,9 @@ def copy_state(layout: Layout, target: Path, progress: Progress) -> None:
     """Copy each section to its folder in ``target``."""
     for section in (STATE, SECRETS, GATEWAY, CANARY, ENGINE):
         _copy_plain_files(layout, section, target / section)
+    # After a full disk, the journal may hold hours of results. It is copied first, so that a commit leaves no gap.
+    with contextlib.suppress(FileNotFoundError):
+        _copy_file(layout.folders[COLLECTOR] / LEDGER_JOURNAL, target / COLLECTOR / LEDGER_JOURNAL)
     main = [(section, name) for section, name in _MAIN_DATABASES.items() if (layout.folders[section] / name).exists()]
     for section in _MAIN_DATABASES:
         for name in filter(is_database, layout.files(section)):
@@ -91,12 +94,16 @@ def _copy_plain_files(layout: Layout, section: str, target: Path) -> None:
 
 def _plain_files(layout: Layout, section: str) -> dict[Path, tuple[int, int, int]]:
     files = layout.files(section).items()
-    return {name: (file.st_ino, file.st_size, file.st_mtime_ns) for name, file in files if not is_database(name)}
+    return {
+        name: (file.st_ino, file.st_size, file.st_mtime_ns)
+        for name, file in files
+        if not is_database(name) and name.name != LEDGER_JOURNAL
+    }
 
 
 def _copy_file(source: Path, target: Path) -> None:
-    target.parent.mkdir(parents=True, exist_ok=True)
     mode = source.stat().st_mode & 0o777 | 0o600
+    target.parent.mkdir(parents=True, exist_ok=True)
     shutil.copyfile(source, target)
     target.chmod(mode)
 

@@ -11,8 +11,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from collector.ledger.ledger import Ledger
 from fivenines.backup.archive import CHECKSUM_NAME, MANIFEST_NAME
 from fivenines_core.io.data_folder import lock
+from tests.collector.ledger_samples import stored_counts
+from tests.collector.samples import make_batch
 
 pytestmark = pytest.mark.slow
 
@@ -49,6 +52,16 @@ def test_a_backup_restores_in_another_folder(fivenines, original, empty, tmp_pat
     checked = json.loads(fivenines(empty, "ledger", "verify", "--json").stdout)["checked"]
     for kind in ("rows", "versions", "manifests", "counter_records"):
         assert checked[kind] == expected["checked"][kind] > 0
+
+
+def test_failures_that_a_full_disk_left_in_the_journal_are_restored(fivenines, original, empty, tmp_path):
+    with closing(Ledger(original / ".fivenines/collector")) as ledger:
+        ledger.record_failure(OSError("the disk is full"))
+        ledger.apply([make_batch(1, boot="full")], at=ledger.received_at + 1)
+        fivenines(original, "backup", tmp_path / "backup.tar")
+    fivenines(empty, "restore", tmp_path / "backup.tar")
+    Ledger(empty / ".fivenines/collector").close()
+    assert stored_counts(empty / ".fivenines/collector") == stored_counts(original / ".fivenines/collector")
 
 
 def test_the_state_goes_where_the_configuration_here_says(fivenines, archive, empty, tmp_path):
