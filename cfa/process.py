@@ -148,7 +148,6 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
     a package that is not installed.
     """
     with data_folder(config.data_dir, "alarm engine"), StateStore(config.data_dir / "cfa.sqlite") as store:
-        await store.run(store.delete_expired, time.time())
         await store.run(rename_stored_services, config.data_dir / "cfa.sqlite", config.inventory.renames)
         run_active = partial(_run_active, config, store, ports or Ports(), ready)
         if config.pair is None:

@@ -5,11 +5,11 @@ from collections.abc import Callable
 
 from cfa.engine.state.database import StateStore
 
-PERIOD_SECONDS = 6 * 3600.0
+PERIOD_SECONDS = 3600.0
 
 
 async def delete_expired_periodically(store: StateStore, clock: Callable[[], float]) -> None:
-    """Run until cancelled. A clock that jumps ahead deletes nothing early."""
+    """Run until cancelled. A clock that jumps ahead, or is ahead in the first hour, deletes nothing early."""
     now = clock()
     while True:
         await asyncio.sleep(PERIOD_SECONDS)

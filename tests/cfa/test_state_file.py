@@ -1,17 +1,21 @@
 """The state database on a full disk and with a damaged file."""
 
+import asyncio
 import contextlib
 import resource
 import sqlite3
+import time
 
 import pytest
 
+from cfa import process
 from cfa.delivery.planning import Planner
 from cfa.engine.state import file as state_file
 from cfa.engine.state.database import RETENTION_SECONDS, Commit, StateStore
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.io.troubles import TROUBLES
-from tests.cfa.shell_world import incident
+from tests.cfa.shell_world import FakeCollector, incident, running, serving
+from tests.cfa.test_cfa_server import config_for
 
 
 @pytest.fixture(autouse=True)
@@ -136,3 +140,16 @@ def test_the_file_shrinks_when_old_incidents_expire(tmp_path):
     with StateStore(path) as store:
         store.delete_expired(RETENTION_SECONDS + 10)
         assert path.stat().st_size < before / 10
+
+
+async def test_a_start_with_a_clock_that_is_years_ahead_deletes_no_incident(tmp_path, monkeypatch):
+    now, ready = time.time(), asyncio.Event()
+    async with serving(FakeCollector().application()) as feed_url:
+        config = config_for(tmp_path, feed_url)
+        with StateStore(config.data_dir / "cfa.sqlite") as store:
+            store.apply(pages("past", state="closed", closed_at=now), now)
+        monkeypatch.setattr(time, "time", lambda: now + 2 * RETENTION_SECONDS)
+        async with running(process.run(config, ready)):
+            await ready.wait()
+    with StateStore(config.data_dir / "cfa.sqlite") as store:
+        assert store.incident("i-past")
