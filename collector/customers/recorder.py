@@ -86,7 +86,7 @@ class Recorder:
         self._boot_id, self._sequence = uuid.uuid4().hex, 0
         self._in_flight: bytes | None = None
         self._thread: threading.Thread | None = None
-        self._closing = False
+        self._stop_at: float | None = None
         self.refused = 0
 
     # --- in the program's threads -----------------------------------------------------------------------------------------
@@ -114,14 +114,14 @@ class Recorder:
             if failure is not None and self._failure_details_count < FAILURES_MAX:
                 self._failure_details_count += 1
                 entry.failures.append(failure)
-            if self._thread is None and not self._closing:
+            if self._thread is None and self._stop_at is None:
                 self._thread = threading.Thread(target=self._run, name="fivenines-customer", daemon=True)
                 self._thread.start()
 
     def close(self, seconds: float = CLOSE_SECONDS) -> None:
-        """Send the remaining counts, waiting at most ``seconds``. This is called automatically at exit."""
+        """Send the remaining counts, and give up after ``seconds``. This is called automatically at exit."""
         with self._lock:
-            self._closing, thread = True, self._thread
+            self._stop_at, thread = time.monotonic() + seconds, self._thread
         self._wake.set()
         if thread is not None and thread is not threading.current_thread():
             thread.join(seconds)
@@ -136,7 +136,7 @@ class Recorder:
             except Exception:
                 logger.debug("counts were not sent", exc_info=True)
                 done = False
-            if is_closing and (done or self._is_idle()):
+            if is_closing and (done or self._is_idle() or time.monotonic() >= (self._stop_at or 0.0)):
                 return
             if is_closing:
                 time.sleep(0.05)

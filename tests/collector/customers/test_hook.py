@@ -80,6 +80,8 @@ def test_a_program_without_a_collector_notices_nothing() -> None:
         begin = time.monotonic()
         recorder.close(0.5)
         assert time.monotonic() - begin < 2
+    recorder._thread.join(30)
+    assert not recorder._thread.is_alive()
 
 
 def test_what_waits_is_bounded_and_what_is_beyond_is_told() -> None:
@@ -88,6 +90,7 @@ def test_what_waits_is_bounded_and_what_is_beyond_is_told() -> None:
     for second in range(BUFFER_ENTRIES_MAX + 7):
         recorder.count(ORDERS, 1_000_000 + second, Outcome.SUCCESS)
     body = recorder._encode_next_batch()
+    recorder.close()
     assert body is not None
     assert b'"count":7,"reason":"hook_overflow"' in body
 
