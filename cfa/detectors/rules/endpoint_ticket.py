@@ -69,7 +69,7 @@ class EndpointTicketDetector(Generic[T]):
     def _warn(self, endpoint: str, location: str, warning: T) -> None:
         self.warnings.setdefault(endpoint, {})[location] = warning
 
-    def _mark_healthy(self, endpoint: str, location: str) -> None:
+    def _drop_warning(self, endpoint: str, location: str) -> None:
         del self.warnings[endpoint][location]
         if not self.warnings[endpoint]:
             del self.warnings[endpoint]
@@ -83,7 +83,7 @@ class EndpointTicketDetector(Generic[T]):
 
     def _lapse(self, endpoint: str, location: str) -> None:
         self._has_lapsed |= endpoint not in self.dismissed
-        self._mark_healthy(endpoint, location)
+        self._drop_warning(endpoint, location)
 
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
         """Return a detection if the ticket should open, change or close; ``old`` is the open incident."""

@@ -50,7 +50,7 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
             if known.renewed < RENEWED_SUCCESSES or at - known.warned_at < RENEWED_SECONDS:
                 return
             if known.next_ends is None:
-                self._mark_healthy(check, location)
+                self._drop_warning(check, location)
             else:
                 later = CertificateWarning(known.since, at, known.service, known.next_ends, warned_at=at)
                 self._warn(check, location, later)

@@ -49,7 +49,7 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
                 )
         for endpoint in responding & self.warnings.keys():
             if endpoint is not None and self._warning(endpoint, entry.zone):
-                self._mark_healthy(endpoint, entry.zone)
+                self._drop_warning(endpoint, entry.zone)
 
     def _details(self, warnings: dict[str, dict[str, RejectionWarning]]) -> IncidentDetails:
         active = {name: min(own.values(), key=lambda warning: warning.since) for name, own in warnings.items()}

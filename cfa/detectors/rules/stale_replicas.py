@@ -45,7 +45,7 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
             previous = self._warning(reading.series.table, entry.zone)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
             if previous and is_good and at - previous.at > FRESH_SECONDS:
-                self._mark_healthy(reading.series.table, entry.zone)
+                self._drop_warning(reading.series.table, entry.zone)
 
     def _details(self, warnings: dict[str, dict[str, StaleReplicaWarning]]) -> IncidentDetails:
         active = {table: min(own.values(), key=lambda warning: warning.since) for table, own in warnings.items()}
