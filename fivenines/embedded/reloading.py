@@ -36,11 +36,15 @@ from fivenines.embedded.gateway import COLLECTOR_KEYS
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("fivenines")
 
 REGISTRY_POLL_SECONDS = 0.25
 REGISTRY_RETRY_SECONDS = 30.0
+_STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
+"""The section of each component that works from memory while it cannot store."""
 
 
 class ReloadRejected(Exception):
@@ -250,11 +254,22 @@ class Reloader:
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
-        if problems := list(find_problems(new_config, sections)):
+        if problems := [*find_problems(new_config, sections), *_storage_problems(sections)]:
             raise ReloadRejected("\n".join(problems))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart
         return new_config, keys if sections or reassigned else keys_under(keys, runner.followed), sections
+
+
+def _storage_problems(sections: set[str]) -> list[str]:
+    """Return a line for each component of ``sections`` that would lose what it holds in memory by a restart."""
+    return [
+        f"the {trouble.component} works from memory and would lose data by restarting; "
+        f"reload once it can write again ({trouble.detail})"
+        for trouble in TROUBLES.reports()
+        if trouble.kind is TroubleKind.CANNOT_STORE and not trouble.is_over
+        if _STORING_SECTIONS.get(trouble.component) in sections
+    ]
 
 
 async def _restart_sections(

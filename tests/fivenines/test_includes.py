@@ -4,10 +4,13 @@ from pathlib import Path
 
 import pytest
 
+from cfa.engine.state import file as state_file
 from fivenines.config import ConfigError, load
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.troubles import TroubleKind
 from tests.fivenines.test_inventory import _RecordingRunner
 
 
@@ -97,6 +100,17 @@ async def test_a_reload_refuses_a_check_that_cannot_run(files):
     files("include: d/*.yaml", d_b="services:\n  b: {kind: python, probe: nowhere}")
     outcome = await reloader._handle_request(_RecordingRunner({"canary"}), ReloadRequest())
     assert outcome.problems[0].startswith("etc/d/b.yaml:2: services.b: ")
+
+
+async def test_a_reload_does_not_restart_an_engine_that_works_from_memory(files):
+    reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
+    files("include: d/*.yaml", d_b="services: {b: 'tcp://b:1'}")
+    runner = _RecordingRunner({"cfa"})
+    TROUBLES.report(TroubleKind.CANNOT_STORE, state_file.COMPONENT, "the disk is full")
+    outcome = await reloader._handle_request(runner, ReloadRequest())
+    assert ("the disk is full" in outcome.problems[0], runner.started) == (True, {})
+    TROUBLES.clear(TroubleKind.CANNOT_STORE, state_file.COMPONENT)
+    assert (await reloader._handle_request(runner, ReloadRequest())).restarted
 
 
 def test_a_pattern_that_misses_all_files_of_its_folder_is_a_warning(files):
