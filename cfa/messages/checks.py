@@ -32,12 +32,13 @@ def describe_checks(situation: Situation) -> Description:
     responses = response_facts(example_of(first.reason, [e for e in incident.examples if e.endpoint in first.checks]))
     if location := incident.scope.get("observer_zone"):
         return _describe_location(situation, location, failing, tuple(responses))
+    rows = _rows(situation, parts, with_origin=not _share_locations(situation.inventory, failing))
     return Description(
         subject=situation.names([part.service for part in parts]),
         title=_title(situation, failing),
         lead=_lead(situation, failing),
         services=tuple(names),
-        rows=tuple(_rows(situation, parts)) if len(parts) > 1 else (),
+        rows=tuple(rows) if len(parts) > 1 else (),
         facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
         spends_budget=True,
         steps=tuple(_steps(situation, failing)),
@@ -87,29 +88,39 @@ def _shared_address(parts: Sequence[AffectedService]) -> str | None:
 
 
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
-    incident, configured = situation.incident, situation.inventory.locations
-    locations = sorted({name for part in failing for name in part.locations})
-    if len(locations) > 1 and set(locations) == _assigned_locations(situation.inventory, failing):
-        origin = ", from both locations" if len(locations) == 2 else f", from all {len(locations)} locations"
-    else:
-        origin = f", from {some_of(locations)}" if locations and len(configured) != 1 else ""
+    incident = situation.incident
+    origin = _origin(situation.inventory, failing[0]) if _share_locations(situation.inventory, failing) else ""
     if incident.reason in PARTIAL_REASONS:
         return f"{percent(incident.evidence.share)} of probes have failed {situation.since}{origin}."
     is_partly_up = any(part.healthy_checks or part.healthy_addresses for part in failing)
     return f"{'Failing' if is_partly_up else 'Down'}{' again' if incident.earlier else ''} {situation.since}{origin}."
 
 
-def _assigned_locations(inventory: Inventory, parts: Sequence[AffectedService]) -> set[str]:
+def _share_locations(inventory: Inventory, failing: Sequence[AffectedService]) -> bool:
+    """Return True if one phrase about locations is true of every service."""
+    return len({(frozenset(part.locations), _origin(inventory, part)) for part in failing}) == 1
+
+
+def _origin(inventory: Inventory, part: AffectedService) -> str:
+    """Return the locations that see a service fail, as in ", from all 3 locations"; nothing if only one exists."""
+    locations = sorted(part.locations)
+    if len(locations) > 1 and set(locations) == _assigned_locations(inventory, part):
+        return ", from both locations" if len(locations) == 2 else f", from all {len(locations)} locations"
+    return f", from {some_of(locations)}" if locations and len(inventory.locations) != 1 else ""
+
+
+def _assigned_locations(inventory: Inventory, part: AffectedService) -> set[str]:
     """Return the locations that run the failing checks; all of them if the inventory has none of those checks."""
-    services = [(service, part) for part in parts if (service := inventory.services.get(part.service))]
-    checks = [service.checks[name] for service, part in services for name in part.checks if name in service.checks]
+    service = inventory.services.get(part.service)
+    checks = [service.checks[name] for name in part.checks if name in service.checks] if service else []
     return {name for check in checks for name in inventory.locations_of(check)} or set(inventory.locations)
 
 
-def _rows(situation: Situation, parts: Sequence[AffectedService]) -> Iterator[ServiceRow]:
+def _rows(situation: Situation, parts: Sequence[AffectedService], *, with_origin: bool = False) -> Iterator[ServiceRow]:
     """Yield a row for each of the first services. The last row names all others, so that their owners find them."""
     for part in parts[:MAX_ROWS]:
-        yield ServiceRow(situation.names([part.service]), "recovered" if part.state == "recovered" else part.summary)
+        text = part.summary + (_origin(situation.inventory, part) if with_origin else "")
+        yield ServiceRow(situation.names([part.service]), "recovered" if part.state == "recovered" else text)
     for label, is_recovered in (("Also failing", False), ("Also recovered", True)):
         if more := [part.service for part in parts[MAX_ROWS:] if (part.state == "recovered") is is_recovered]:
             yield ServiceRow(label, some_of([situation.inventory.title_of(name) for name in more], limit=100))

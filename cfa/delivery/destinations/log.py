@@ -60,7 +60,8 @@ def log_entry(notification: Notification, context: MessageContext) -> str:
     incident, message = notification.incident, compose(notification, context)
     if incident.is_about_services or incident.finding == "slow":
         return f"{heading(notification)} {message.title}{_stamp(notification)}\n{message.body}"
-    scope = ", ".join(f"{key.replace('_', ' ')} {value}" for key, value in incident.scope.items()) or "scope unknown"
+    labels = {key: "location" if key == "observer_zone" else key.replace("_", " ") for key in incident.scope}
+    scope = ", ".join(f"{label} {incident.scope[key]}" for key, label in labels.items()) or "scope unknown"
     return f"{heading(notification)} {one_line(scope)}{_stamp(notification)}\n{message.title}\n{message.body}"
 
 

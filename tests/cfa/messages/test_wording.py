@@ -193,3 +193,15 @@ def test_a_part_of_the_budget_is_never_rounded_to_none_or_all(ratio: float, text
 )
 def test_a_time_names_its_zone_and_has_a_date_unless_it_is_today(zone: str, later: int, text: str) -> None:
     assert local_time(START, zone, START + later) == text
+
+
+def test_services_that_fail_from_different_locations_each_name_their_own() -> None:
+    story = Story({"db": {"from": "az1"}, "shop": {"needs": "db"}}, locations=("az1", "az2", "az3"))
+    story.run(5)
+    story.run(10, lambda probe: None if probe.service == "db" and probe.location != "az1" else True)
+    message = last_message(story)
+    assert "from" not in message.lead
+    assert {row.service: row.text.partition(", from ")[2] for row in message.services} == {
+        "db": "az1",
+        "shop": "all 3 locations",
+    }
