@@ -8,7 +8,7 @@ from typing import Annotated, Any, cast
 
 import typer
 
-from fivenines.commands.command_table import COMMANDS, JOINED_COMMANDS, LazyCommands, is_for_joined_canary
+from fivenines.commands.command_table import COMMANDS, JOINED_COMMANDS, SECTIONS, LazyCommands, is_for_joined_canary
 from fivenines.commands.repeated_options import NoRepeatedOptionsGroup
 
 
@@ -22,11 +22,21 @@ class _RootGroup(NoRepeatedOptionsGroup):
             self.commands = cast("dict[str, Any]", LazyCommands(COMMANDS | JOINED_COMMANDS))
         return super().resolve_command(ctx, args)
 
+    def format_commands(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 -- the base class's signature
+        """List the commands by topic, each with its whole first sentence."""
+        width = max(map(len, self.commands))
+        for heading, section in SECTIONS.items():
+            commands = {name: self.commands[name] for name in section if " " not in name}
+            with formatter.section(heading):
+                formatter.write_dl(
+                    [(name.ljust(width), command.get_short_help_str(limit=200)) for name, command in commands.items()]
+                )
+
 
 app = typer.Typer(
     cls=_RootGroup,
     name="fivenines",
-    help="fivenines is an availability monitor for any service. It probes your services, measures their availability and pages you when they fail.\n\nExample: fivenines up",
+    help="fivenines is an availability monitor for any service. It probes your services, measures their availability and pages you when they fail.\n\nExample: fivenines watch https://shop.example/health",
     no_args_is_help=True,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,

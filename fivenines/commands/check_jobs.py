@@ -24,18 +24,22 @@ class JobCheckResult(NamedTuple):
 
 def check_jobs(config: Config) -> list[JobCheckResult]:
     """Return a result for each job."""
-    is_default = config.cfa.console_url == type(config.cfa)().console_url
-    console = f"http://{config.console.host}:{config.console.port}" if is_default else config.cfa.console_url
     errors = token_problems(config.cfa.jobs)
     return [
         JobCheckResult(
             name,
             job.schedule(config.cfa.time_zone).description,
-            f"curl -fsS --retry 5 {console.rstrip('/')}/ping/{_token_placeholder(job.token_file)}",
+            f"curl -fsS --retry 5 {console_url(config).rstrip('/')}/ping/{_token_placeholder(job.token_file)}",
             errors.get(name),
         )
         for name, job in config.cfa.jobs.items()
     ]
+
+
+def console_url(config: Config) -> str:
+    """Return the console's address as ``up`` resolves it: ``cfa.console_url``, or else the console's host and port."""
+    is_default = config.cfa.console_url == type(config.cfa)().console_url
+    return f"http://{config.console.host}:{config.console.port}" if is_default else config.cfa.console_url
 
 
 def _token_placeholder(file: Path | None) -> str:

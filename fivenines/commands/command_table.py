@@ -15,47 +15,60 @@ import typer.main
 
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 
-COMMANDS = {
-    "up": "up:up",
-    "watch": "watch:watch",
-    "import": "importing:import_checks",
-    "join": "join:join",
-    "demo": "demo:demo",
-    "status": "status:status",
-    "endpoints": "status:endpoints",
-    "incidents": "incidents:incidents",
-    "locations": "locations:app",
-    "mitigation": "mitigation:mitigation",
-    "gate": "gate:gate",
-    "tables": "tables:tables",
-    "report": "report:report",
-    "trends": "trends:trends",
-    "backtest": "backtest:backtest",
-    "config": "config:app",
-    "config reload": "reload:reload",
-    "backup": "backup:backup",
-    "restore": "backup:restore",
-    "fault": "fault:app",
-    "drill": "drill:app",
-    "ledger": "ledger:ledger",
-    "dashboards": "dashboards:app",
-    "rules": "rules:app",
-    "silence": "silence:silence",
-    "maintenance": "maintenance:maintenance",
-    "cluster": "components:cluster",
-    "cluster restore": "archive:restore",
-    "cluster archive": "archive:archive",
-    "canary": "components:canary",
-    "canary table": "canary_table:table",
-    "collector": "components:collector",
-    "gateway": "components:gateway",
-    "cfa": "components:cfa",
-    "console": "components:console",
+SECTIONS = {
+    "Start and configure": {
+        "up": "up:up",
+        "watch": "watch:watch",
+        "import": "importing:import_checks",
+        "locations": "locations:app",
+        "join": "join:join",
+        "config": "config:app",
+        "config reload": "reload:reload",
+        "backup": "backup:backup",
+        "restore": "backup:restore",
+    },
+    "Status and incidents": {
+        "status": "status:status",
+        "incidents": "incidents:incidents",
+        "silence": "silence:silence",
+        "maintenance": "maintenance:maintenance",
+        "mitigation": "mitigation:mitigation",
+        "gate": "gate:gate",
+    },
+    "Reports and recorded data": {
+        "report": "report:report",
+        "trends": "trends:trends",
+        "ledger": "ledger:ledger",
+        "backtest": "backtest:backtest",
+    },
+    "Grafana and Prometheus": {
+        "dashboards": "dashboards:app",
+        "rules": "rules:app",
+    },
+    "Demo, drills and DynamoDB": {
+        "demo": "demo:demo",
+        "drill": "drill:app",
+        "fault": "fault:app",
+        "tables": "tables:tables",
+        "endpoints": "status:endpoints",
+    },
+    "Run one component": {
+        "canary": "components:canary",
+        "canary table": "canary_table:table",
+        "collector": "components:collector",
+        "gateway": "components:gateway",
+        "cfa": "components:cfa",
+        "console": "components:console",
+        "cluster": "components:cluster",
+        "cluster restore": "archive:restore",
+        "cluster archive": "archive:archive",
+    },
 }
-"""Maps each command, in the order of ``--help``, to ``MODULE:NAME`` of its function or its ``Typer`` group.
+"""The commands under their headings in ``--help``, each with ``MODULE:NAME`` of its function or its ``Typer`` group.
 
 ``GROUP COMMAND`` adds a command from another module to a group.
 """
+COMMANDS = {name: place for section in SECTIONS.values() for name, place in section.items()}
 JOINED_COMMANDS = {"up": "joined_folder:up", "status": "joined_folder:status"}
 """These replace the commands of the same name in a folder that has joined a centre."""
 

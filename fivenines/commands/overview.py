@@ -171,13 +171,14 @@ def _incident_lines(overview: dict[str, Any]) -> Iterator[Text]:
     for incident in overview["incidents"][:MAX_INCIDENTS]:
         style = "red" if incident["severity"] == "page" else "yellow"
         yield _line(f"{incident['severity'].upper():<7}{incident_title(incident)}", style)
-        acknowledgement = (
-            f"acknowledged by {incident['acknowledged_by']}" if incident["acknowledged_by"] else "not acknowledged"
-        )
-        lasted = duration(overview["at"] - incident["first_failure_at"])
-        yield _line(
-            f"{'':<7}{incident['id']} · {lasted} · {'muted' if incident['muted_by'] else acknowledgement}", "dim"
-        )
+        facts = [incident["id"], duration(overview["at"] - incident["first_failure_at"])]
+        if incident["muted_by"]:
+            facts.append("muted")
+        elif incident["acknowledged_by"]:
+            facts.append(f"acknowledged by {incident['acknowledged_by']}")
+        elif incident["severity"] == "page":
+            facts.append("not acknowledged")
+        yield _line(f"{'':<7}{' · '.join(facts)}", "dim")
     if overview["incidents_open"] > MAX_INCIDENTS:
         yield _line(f"{'':<7}and {overview['incidents_open'] - MAX_INCIDENTS} more: fivenines incidents --state open")
 
@@ -188,7 +189,7 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
     if health["feed_error"]:
         yield from textwrap.wrap(f"No fresh data: {health['feed_error']}", 80)
     elif reporting < known:
-        yield f"{known - reporting} of {known} canaries do not report"
+        yield f"Only {reporting} of {known} canary hosts report"
     names_by_warning = {
         "Pages do not reach": [
             destination["name"] for destination in health["delivery"].get("destinations", ()) if destination["broken"]
@@ -214,7 +215,8 @@ def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
         pings = f"{jobs.last_ping(service.job, at)}, next {jobs.next_ping(service.job, at)}"
         return _line(f"{sign} {name:<{name_width}} {state:<15} {_plain(pings)}", style)
     budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
-    budget += f", for {_rough_duration(service.budget_ends_at - at)}" if service.budget_ends_at else ""
+    if service.budget_ends_at and service.state != "ok":  # the forecast extends the last hour, even past a recovery
+        budget += f", for {_rough_duration(service.budget_ends_at - at)}"
     text = _columns(
         f"{sign} {name:<{name_width}}",
         state,

@@ -11,7 +11,7 @@ import msgspec
 
 from fivenines.commands import check_results
 from fivenines.commands.check_counters import CounterCheckResult, check_counters
-from fivenines.commands.check_jobs import JobCheckResult, check_jobs
+from fivenines.commands.check_jobs import JobCheckResult, check_jobs, console_url
 from fivenines.commands.check_results import FAILS, OK
 from fivenines.commands.check_table import TableCheckResult, check_tables
 from fivenines.commands.probe_once import run_configured_checks
@@ -49,7 +49,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
                     _status_label(result.error),
                     result.destination,
                     "a test page",
-                    result.error or f"taken, {result.seconds * 1000:.0f} ms",
+                    result.error or f"accepted, {result.seconds * 1000:.0f} ms",
                 )
                 for result in self.pages
             ),
@@ -88,7 +88,8 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
         check_tables(config.canary.share_of(*config.own_zones)),
         check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
     )
-    return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by), check_jobs(config))
+    pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
+    return PreflightResults(checks, tables, counters, pages, check_jobs(config))
 
 
 def _status_label(error: str | None) -> str:

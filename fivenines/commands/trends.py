@@ -69,9 +69,8 @@ def trends(
         print_json(msgspec.to_builtins(result))
         return
     console = Console(highlight=False)
-    silent = (
-        [] if service else sorted(settings.cfa.inventory.services.keys() - {trend.service for trend in result.services})
-    )
+    measured = {name for name, configured in settings.cfa.inventory.services.items() if configured.is_measured}
+    silent = [] if service else sorted(measured - {trend.service for trend in result.services})
     for line in render_trends(result, silent, min(console.width, 100)):
         console.print(line, soft_wrap=True)
 

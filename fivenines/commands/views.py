@@ -21,6 +21,7 @@ from rich.text import Text
 from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
+from dashboards.console.incident_page import REASON_TEXTS
 from dashboards.console.payloads.incidents import Incident
 from dashboards.console.payloads.monitoring import Target
 from dashboards.console.payloads.status import Status
@@ -184,14 +185,13 @@ def availability_table(status: dict[str, Any]) -> Table:
     """Render the rolling availability of the region, services and zones, separately for reads and writes."""
     rows = [row for row in status["availability"] if set(row["scope"]) in ({"region"}, {"service"}, {"zone"})]
     windows = list(rows[0]["windows"]) if rows else []
-    table = _new_table("Rolling availability in percent, and what is left of the 30-day error budget", padding=0)
-    for name in ("scope", "side", *windows, "left"):
+    table = _new_table("Rolling availability in percent", padding=0)
+    for name in ("scope", "side", *windows):
         table.add_column(name, justify="left" if name in ("scope", "side") else "right", no_wrap=True)
     for row in rows:
         (name,) = row["scope"].values()
         values = [_format_window(row["windows"][window]) for window in windows]
-        budget = row["windows"][windows[-1]].get("budget_remaining")
-        table.add_row(Text(name), row["side"], *values, format_percent(budget, 1))
+        table.add_row(Text(name), row["side"], *values)
     return table
 
 
@@ -299,7 +299,11 @@ def _extra_rows(incident: dict[str, Any]) -> list[tuple[str, str]]:
 def _format_timeline_entry(entry: dict[str, Any], time_zone: str) -> str:
     by = f" by {entry['by']}" if entry.get("by") else ""
     note = f": {entry['note']}" if entry.get("note") else ""
-    reason = "" if entry["reason"] in (entry["event"], "note") else f" ({entry['reason']})"
+    reason = (
+        ""
+        if entry["reason"] in (entry["event"], "note")
+        else f" ({REASON_TEXTS.get(entry['reason'], entry['reason'])})"
+    )
     return f"{format_timestamp(entry['at'], time_zone)}  {entry['event']}{reason}{by}{note}"
 
 

@@ -37,6 +37,15 @@ def test_all_is_well_when_everybody_answers_and_the_test_page_arrives_with_its_e
         assert all(one["commonLabels"]["test"] == "true" for one in sent)
 
 
+def test_the_test_page_links_to_the_configured_console(tmp_path: Path) -> None:
+    path, port = tmp_path / "fivenines.yaml", free_port()
+    with site() as shop, site() as hook:
+        settings = {"services": {"shop": shop.url()}, "notify": [{"webhook": hook.url()}], "console": {"port": port}}
+        path.write_text(yaml.safe_dump(settings | {"state_dir": str(tmp_path / "state")}))
+        assert RUN.invoke(app, ["config", "check", "--ask", "--config", str(path)]).exit_code == 0
+        assert {page["externalURL"] for page in hook.wait_for(2, 0)} == {f"http://127.0.0.1:{port}"}
+
+
 def test_each_failure_has_a_line_with_reason_and_remedy_and_the_status_is_1(tmp_path: Path) -> None:
     """A check that is refused, one that answers 500, a Python function that is not there, and a webhook that is down."""
     nobody = f"http://127.0.0.1:{free_port()}/"

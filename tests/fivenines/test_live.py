@@ -51,7 +51,7 @@ def test_a_well_region_says_so_and_an_unasked_half_is_not_green() -> None:
     shown = text_of(status(), [])
     assert "✓ All healthy\nNo failures in the last minute" in shown
     assert "●4  ·–" in shown
-    assert "97.0 %" in shown
+    assert "97.0 %" not in shown  # the budget earned so far would contradict the one on every other screen
 
 
 def test_every_operation_that_is_asked_has_its_row_and_no_other() -> None:

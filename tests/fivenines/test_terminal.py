@@ -10,6 +10,7 @@ from typer.testing import CliRunner
 
 from fivenines.cli import app
 from fivenines.commands import progress
+from fivenines.commands.command_table import COMMANDS
 from tests.cfa.services import feed
 from tests.cfa.shell_world import FakeCollector, eventually, serving
 from tests.cfa.test_cfa_server import config_for, get
@@ -41,6 +42,12 @@ async def test_the_status_of_many_services_fits_24_rows_by_80_columns_worst_firs
         False,
         True,
     )
+
+
+def test_the_help_lists_every_command_with_a_whole_sentence() -> None:
+    listing = CliRunner().invoke(app, ["--help"]).stdout.partition("Start and configure:")[2]
+    assert all(f"\n  {name.split()[0]} " in listing for name in COMMANDS)
+    assert "..." not in listing
 
 
 def test_the_shell_completes_values() -> None:
