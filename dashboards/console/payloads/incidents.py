@@ -101,6 +101,13 @@ class AffectedService(msgspec.Struct, frozen=True, kw_only=True):
     budget_burned: float | None = None
 
 
+class Episode(msgspec.Struct, frozen=True, kw_only=True):
+    """An earlier open period of an incident that was reopened."""
+
+    opened_at: float | None = None
+    closed_at: float | None = None
+
+
 class Incident(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/incidents/ID``.
 
@@ -150,7 +157,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     children: list[str] = []
     folded_into: str | None = None
     recovery: Recovery | None = None
-    earlier: list[dict[str, float | str | None]] = []
+    earlier: list[Episode] = []
     timeline: list[TimelineEvent] = []
 
     @property
