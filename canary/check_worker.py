@@ -23,6 +23,7 @@ from canary.kinds.runner import CheckRunner
 from canary.open_loop import OpenLoop
 from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult, Recorder
+from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.check_retries import CheckRetries
 from canary.schedule.known_checks import KnownChecks
 from canary.schedule.plan import Host
@@ -36,7 +37,6 @@ from fivenines_core.wire.observation import Level
 from fivenines_core.wire.own_faults import CANARY_FAULT, OUT_OF_FILES
 
 REFRESH_SECONDS = 10.0
-MAX_BURST = 128
 TIMER_MARGIN_SECONDS = 0.001
 """uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
 
@@ -144,7 +144,7 @@ class CheckWorker:
             prepare=lambda tick: (tick, checks[tick.cell.endpoint]),
             start=lambda probe: self._start(*probe, Level.ATTEMPT),
             missed=self._recorder.missed,
-            max_burst=MAX_BURST,
+            burst_limit=BurstLimit(),
         )
         self._group.create_task(keep_running(f"schedule of {self._host.name}", self._open_loop.run))
 

@@ -13,10 +13,10 @@ from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import Generic, TypeVar
 
+from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.schedule import Missed, Schedule, Tick
 
 AHEAD_SECONDS = 0.025
-BEHIND_SECONDS = 0.25
 
 P = TypeVar("P")
 
@@ -25,8 +25,7 @@ class OpenLoop(Generic[P]):
     """Runs a set of schedules.
 
     ``prepare`` builds the probe for a tick, or returns None to skip it. ``start`` starts it when it is due. ``missed``
-    receives the ticks that were too late. A loop that is behind starts only the newest ``max_burst`` of the due ticks:
-    a process that is short of CPU and starts them all would finish none in time.
+    receives the ticks that were too late. With a ``burst_limit``, a loop that is behind starts only the newest ticks.
     """
 
     def __init__(
@@ -36,13 +35,13 @@ class OpenLoop(Generic[P]):
         prepare: Callable[[Tick], P | None],
         start: Callable[[P], None],
         missed: Callable[[Missed], None],
-        max_burst: int | None = None,
+        burst_limit: BurstLimit | None = None,
     ) -> None:
         self._schedules = schedules
         self._prepare = prepare
         self._start = start
         self._missed = missed
-        self._max_burst = max_burst
+        self._burst_limit = burst_limit
         self._ready: deque[tuple[float, P]] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._stopped: asyncio.Future[None] | None = None
@@ -97,10 +96,11 @@ class OpenLoop(Generic[P]):
             for missed in step.missed:
                 self._missed(missed)
         ticks.sort(key=_intended)
-        if self._max_burst and ticks and now - ticks[0].intended > BEHIND_SECONDS:
-            for tick in ticks[: -self._max_burst]:
+        if self._burst_limit and ticks:
+            shed = len(ticks) - self._burst_limit.admit(len(ticks), now - ticks[0].intended, now)
+            for tick in ticks[:shed]:
                 self._missed(Missed(tick.cell, tick.intended, 1))
-            del ticks[: -self._max_burst]
+            del ticks[:shed]
         for tick in ticks:
             probe = self._prepare(tick)
             if probe is not None:

@@ -37,7 +37,8 @@ class SelfCheckResult:
 
     ``loopback``, ``own_zone`` and ``other_zones`` are the results of echo requests. ``lag_ms`` is the event loop's
     longest stall. ``clock_offset_ms`` is our clock minus the other canaries', or None if none responded. ``fd_ratio``
-    is the fraction of the file descriptor limit in use.
+    is the fraction of the file descriptor limit in use. ``was_stalled`` means that the echoes had too little of their
+    time, so that their silence says nothing about the network.
     """
 
     loopback: EchoResult
@@ -46,6 +47,7 @@ class SelfCheckResult:
     lag_ms: float = 0.0
     clock_offset_ms: float | None = None
     fd_ratio: float = 0.0
+    was_stalled: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,10 +63,11 @@ def failed_checks(check: SelfCheckResult, lag_limit_ms: float = LAG_LIMIT_MS) ->
     """Return the names of the checks that failed in one self-check."""
     silent = sum(echo is EchoResult.SILENT for echo in check.other_zones.values())
     offset = check.clock_offset_ms
+    passing = (EchoResult.ANSWERED, EchoResult.SILENT) if check.was_stalled else (EchoResult.ANSWERED,)
     failed_by_name = {
-        "loopback_failed": check.loopback is not EchoResult.ANSWERED,
-        "control_echo_failed": check.own_zone is not EchoResult.ANSWERED,
-        "zones_unreachable": silent >= SILENT_ZONES,
+        "loopback_failed": check.loopback not in passing,
+        "control_echo_failed": check.own_zone not in passing,
+        "zones_unreachable": silent >= SILENT_ZONES and not check.was_stalled,
         "loop_lag": check.lag_ms > lag_limit_ms,
         "clock_offset": offset is not None and abs(offset) > CLOCK_LIMIT_MS,
         "fd_exhausted": check.fd_ratio > FD_LIMIT_RATIO,

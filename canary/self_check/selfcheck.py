@@ -193,7 +193,7 @@ class SelfCheckRunner:
                 await self._check_requested.wait()
 
     async def _run_check(self) -> SelfCheckResult:
-        zones = list(self._echoes)
+        zones, started = list(self._echoes), monotonic()
         loopback, echoes = await asyncio.gather(
             self._loopback(), asyncio.gather(*(self._echo(*self._echoes[zone]) for zone in zones))
         )
@@ -210,6 +210,7 @@ class SelfCheckRunner:
             # Use the smallest offset: if any other clock agrees with ours, assume that ours is right.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
             fd_ratio=_fd_usage(),
+            was_stalled=self._lag_ticker.explains_failure(started, monotonic(), is_timeout=True),
         )
 
     async def _loopback(self) -> EchoResult:

@@ -62,6 +62,14 @@ def test_zones_that_are_gone_are_no_reason_to_doubt_oneself(others: dict[str, Ec
     assert failed_checks(check(other_zones=others)) == ()
 
 
+def test_an_echo_that_a_stall_cut_short_does_not_blame_the_network() -> None:
+    silent = dict.fromkeys(("loopback", "own_zone"), EchoResult.SILENT)
+    silent["other_zones"] = dict.fromkeys(("az2", "az3"), EchoResult.SILENT)
+    assert len(failed_checks(check(**silent))) == 3
+    assert failed_checks(check(**silent, was_stalled=True)) == ()
+    assert failed_checks(check(loopback=EchoResult.REFUSED, was_stalled=True)) == ("loopback_failed",)
+
+
 def test_a_suspended_machine_has_stood_still_though_its_clock_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     """An attempt that was under way is spoiled, the next one is not, and the host doubts itself."""
     slept = 0.0

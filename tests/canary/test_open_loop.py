@@ -6,6 +6,7 @@ from time import monotonic, sleep
 import pytest
 
 from canary.open_loop import AHEAD_SECONDS, OpenLoop
+from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.plan import Cell
 from canary.schedule.schedule import Missed, Schedule, Tick
 from fivenines_core.wire.observation import Connection, OperationClass
@@ -68,13 +69,16 @@ async def test_nothing_starts_once_the_loop_is_cancelled() -> None:
     assert len(started) == before
 
 
-async def test_a_loop_that_is_behind_starts_only_the_newest_probes() -> None:
+async def test_a_loop_that_is_behind_starts_only_the_newest_probes(monkeypatch: pytest.MonkeyPatch) -> None:
     """The others are reported as missed."""
+    monkeypatch.setattr("canary.schedule.burst_limit.MAX_BURST", 5)
     started: list[Tick] = []
     missed: list[Missed] = []
     phases = [index / len(CELLS) for index in range(len(CELLS))]
     behind = Schedule(CELLS, phases, cadence_seconds=600, max_lateness_seconds=600, origin=0.0, start=monotonic() - 300)
-    loop = OpenLoop([behind], prepare=lambda tick: tick, start=started.append, missed=missed.append, max_burst=5)
+    loop = OpenLoop(
+        [behind], prepare=lambda tick: tick, start=started.append, missed=missed.append, burst_limit=BurstLimit()
+    )
     running = asyncio.create_task(loop.run())
     await asyncio.sleep(0)
     running.cancel()
@@ -82,3 +86,11 @@ async def test_a_loop_that_is_behind_starts_only_the_newest_probes() -> None:
     assert 4 <= len(started) <= 5  # the newest may not be due yet
     assert len(missed) >= 15
     assert max(each.intended for each in missed) < started[0].intended
+
+
+def test_the_burst_halves_while_a_loop_stays_behind_and_then_recovers() -> None:
+    limit = BurstLimit()
+    assert limit.admit(1000, 0.1, 100.0) == 1000
+    assert [limit.admit(1000, 0.5, 100.0) for _ in range(6)] == [128, 64, 32, 16, 8, 8]
+    assert limit.admit(3, 0.5, 100.0) == 3
+    assert limit.admit(1000, 0.5, 120.0) == 128
