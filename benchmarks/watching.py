@@ -1,8 +1,8 @@
 """The cost of watching services: `fivenines up` beside Prometheus with blackbox_exporter, with the same checks.
 
-Each check is probed every ten seconds over a new connection, and each program has its own server, which counts the
-probes. CPU, memory and bytes written are those of the whole program, from /proc. Prometheus keeps the results and has
-one alert rule; the Alertmanager that it needs to page is left out.
+Each check is probed every ten seconds over a new connection, with Prometheus' default timeout of ten seconds. Each
+program has its own server, which counts the probes. CPU, memory and bytes written are those of the whole program, from
+/proc. Prometheus keeps the results and has one alert rule; the Alertmanager that it needs to page is left out.
 
 The rows up to 1,000 checks run together for five minutes, which includes all periodic writes. With 10,000 checks each
 program runs alone. ``BENCH_ROWS`` selects rows, such as ``20-http,10000-https,dead-service,weekly-report``.
@@ -53,7 +53,7 @@ COLUMNS = {
 @contextlib.contextmanager
 def fivenines(folder: Path, urls: list[str], authority: Path | None) -> Iterator[tuple[int, ...]]:
     """Ten checks a service, everything in one process. The block begins when it has started."""
-    settings = {"every": EVERY_SECONDS} | ({"ca_file": str(authority)} if authority else {})
+    settings = {"every": EVERY_SECONDS, "within": EVERY_SECONDS} | ({"ca_file": str(authority)} if authority else {})
     services = {
         f"service-{first // 10}": [{"url": url, **settings} for url in urls[first : first + 10]]
         for first in range(0, len(urls), 10)
