@@ -10,7 +10,7 @@ again. "Causes", the already paged incidents that may explain a table's failures
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import msgspec
@@ -27,13 +27,10 @@ from cfa.statistics.set_back import shift_timestamps
 
 
 class CounterTriage:
-    """The triage (acknowledgements, mutes, paging decisions) of table incidents, with its replay after a restart.
+    """The triage (acknowledgements, mutes, paging decisions) of table incidents, with its replay after a restart."""
 
-    ``group_of`` returns the name of the group that a table belongs to.
-    """
-
-    def __init__(self, region: str, incidents: TableIncidents, group_of: Callable[[str], str]) -> None:
-        self._region, self._incidents, self._group_of = region, incidents, group_of
+    def __init__(self, region: str, incidents: TableIncidents, counter_set: CounterSet) -> None:
+        self._region, self._incidents, self._counter_set = region, incidents, counter_set
         self.triage = Triage(
             self._expand_scope, self._explaining_ids, lambda incident, _: not incidents.is_quiet(incident)
         )
@@ -42,12 +39,10 @@ class CounterTriage:
         self._actions_to_replay: deque[tuple[RecordedAction, float]] = deque()
         self._causes_to_replay: deque[CausesAtTick] = deque()
         self._committed_tick = 0.0
-        self._counter_set: CounterSet | None = None
-        """Set by :meth:`replay_actions`, which runs before every tick and every new action."""
 
     def _expand_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
         """Return ``scope`` together with the wider scopes that contain it, including the table's group."""
-        group = self._group_of(scope["table"]) if "table" in scope else ""
+        group = self._counter_set.table_index.group_name(scope["table"]) if "table" in scope else ""
         return {**({"group": group} if group else {}), **expand_scope(scope, self._region, {})}
 
     def _explaining_ids(self, incident: Incident, at: float) -> Iterable[str]:
@@ -63,7 +58,7 @@ class CounterTriage:
             if triaged.incident.id in other_ids
         )
         causes = [cause for cause in (*self.causes, *causes_of(others, at)) if cause.explains(incident)]
-        if causes and alert and self._counter_set:
+        if causes and alert:
             incident = alert.with_recent_ratio(incident, self._counter_set)
         return [cause.id for cause in causes if cause.explains(incident)]
 
@@ -82,26 +77,25 @@ class CounterTriage:
             self.causes = self._causes_to_replay.popleft()[1]
         return at <= self._committed_tick
 
-    def replay_actions(self, counter_set: CounterSet) -> list[IncidentEvent]:
+    def replay_actions(self) -> list[IncidentEvent]:
         """Reapply the recorded actions that belong to the latest tick or an earlier one."""
-        self._counter_set = counter_set
         events: list[IncidentEvent] = []
-        while self._actions_to_replay and self._actions_to_replay[0][1] <= (counter_set.at or 0):
-            events += self.apply_action(self._actions_to_replay.popleft()[0], counter_set)
+        while self._actions_to_replay and self._actions_to_replay[0][1] <= (self._counter_set.at or 0):
+            events += self.apply_action(self._actions_to_replay.popleft()[0])
         return events
 
-    def accepts_new_actions(self, counter_set: CounterSet) -> bool:
+    def accepts_new_actions(self) -> bool:
         """Return whether the replay is complete, so that new actions may be applied."""
-        return not self._actions_to_replay and (counter_set.at or 0) >= self._committed_tick
+        return not self._actions_to_replay and (self._counter_set.at or 0) >= self._committed_tick
 
-    def apply_action(self, recorded: RecordedAction, counter_set: CounterSet) -> list[IncidentEvent]:
+    def apply_action(self, recorded: RecordedAction) -> list[IncidentEvent]:
         """Apply an action, dated at the latest tick so that the next tick's events are newer."""
-        action, at = recorded.action, float(counter_set.at or 0)
+        action, at = recorded.action, float(self._counter_set.at or 0)
         self.triage.applied = recorded.number
         closed: list[IncidentEvent] = []
         if action.kind == "resolve":
             self.triage.record_manual_close(action, at)
-            closed = self._incidents.resolve(action.subject, counter_set)
+            closed = self._incidents.resolve(action.subject, self._counter_set)
         return [*self.triage.apply_action(action, at), *self.triage.process_events(closed, at)]
 
     def open_incidents(self) -> list[Incident]:

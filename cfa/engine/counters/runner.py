@@ -102,7 +102,7 @@ class CounterPipeline:
     def _read_checkpoint(self) -> tuple[CounterSet, TableIncidents, CounterTriage, Planner]:
         region, counter_set = self._settings[0], CounterSet(*self._settings[1:])
         incidents = TableIncidents(region)
-        counter_triage = CounterTriage(region, incidents, counter_set.table_index.group_name)
+        counter_triage = CounterTriage(region, incidents, counter_set)
         if (saved := self._checkpoints.read(counter_set)) is None:
             return counter_set, incidents, counter_triage, Planner(self._routes, region)
         incidents.load(saved[0])
@@ -150,11 +150,11 @@ class CounterPipeline:
 
     async def _apply_pending_actions(self) -> None:
         """Apply and commit the pending operator actions, recording that they took effect after the latest tick."""
-        await self._commit(self.counter_triage.replay_actions(self.counter_set))
-        if not self.counter_triage.accepts_new_actions(self.counter_set):
+        await self._commit(self.counter_triage.replay_actions())
+        if not self.counter_triage.accepts_new_actions():
             return
         new = await self._store.run(self._store.actions_after, self.counter_triage.triage.applied)
-        events = [event for recorded in new for event in self.counter_triage.apply_action(recorded, self.counter_set)]
+        events = [event for recorded in new for event in self.counter_triage.apply_action(recorded)]
         await self._commit(
             events, action_positions=tuple((recorded.number, float(self.counter_set.at or 0)) for recorded in new)
         )
@@ -201,7 +201,7 @@ class CounterPipeline:
 
     async def _tick(self, received_at: float) -> None:
         async with self.lock:
-            await self._commit(self.counter_triage.replay_actions(self.counter_set))
+            await self._commit(self.counter_triage.replay_actions())
             events = await asyncio.to_thread(self._evaluate, received_at)
             at = float(self.counter_set.at or 0)
             new_causes = await self._update_causes(at)
