@@ -5,6 +5,7 @@ The accepted metrics are the client durations of OpenTelemetry's semantic conven
 :mod:`collector.customers.otlp_json`) produce this module's :class:`OtlpMetric`.
 """
 
+from bisect import bisect_right
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 
@@ -12,7 +13,6 @@ from collector.config.customers import CustomersConfig
 from collector.customers.counting import PointDimensions
 from collector.customers.streams import StreamPoint, Values
 from collector.customers.vocabulary import (
-    bucket_of,
     operation_of_label,
     outcome_of,
     outcome_of_code,
@@ -21,6 +21,7 @@ from collector.customers.vocabulary import (
     table_of,
 )
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 Value = str | int | float | bool | tuple["Value", ...]
 Attributes = Mapping[str, Value]
@@ -165,16 +166,18 @@ def to_stream_point(metric: OtlpMetric, point: DataPoint) -> StreamPoint:
 def latency_buckets(metric: OtlpMetric, point: DataPoint, increase: Values) -> dict[int, int]:
     """Map a histogram's increase to the ledger's latency buckets, as counts by bucket index.
 
-    A bucket that spans several ledger buckets goes to the slowest, so latency is never understated. The result is empty
-    if the buckets do not add up to the histogram's count.
+    A bucket that spans several ledger buckets goes to the fastest, so that a call counts as slow only if it surely was.
+    The result is empty if the histogram has no bounds, or its buckets do not add up to its count.
     """
     by_bucket: dict[int, int] = {}
-    if metric.name not in DURATIONS or len(increase) != len(point.bounds) + 2 or sum(increase[1:]) != increase[0]:
+    if metric.name not in DURATIONS or not point.bounds:
         return by_bucket
-    upper_ends = (*(bound * DURATIONS[metric.name][1] for bound in point.bounds), float("inf"))
-    for upper, count in zip(upper_ends, increase[1:], strict=True):
+    if len(increase) != len(point.bounds) + 2 or sum(increase[1:]) != increase[0]:
+        return by_bucket
+    lower_ends = (0.0, *(round(bound * DURATIONS[metric.name][1], 6) for bound in point.bounds))
+    for lower, count in zip(lower_ends, increase[1:], strict=True):
         if count:
-            index = bucket_of(upper)
+            index = bisect_right(LATENCY_BOUNDS_MS, lower)
             by_bucket[index] = by_bucket.get(index, 0) + count
     return by_bucket
 

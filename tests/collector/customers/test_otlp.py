@@ -84,8 +84,7 @@ async def test_the_sdks_metrics_are_counted_once(
     }
     assert {(row.series.host, row.series.zone) for row in rows} == {("orders-service", "az2")}
     latency = [sum(places) for places in zip(*(row.latency for row in rows if row.latency), strict=True)]
-    assert sum(latency) == 9
-    assert latency[:2] == [0, 0]  # nothing is faster than it was
+    assert latency == [3, 0, 0, 0, 0, 3, 0, 0, 3, 0, 0, 0, 0]  # over 0, 25 and 250 ms: the SDK's bounds
     assert 'collector_customers_points_total{protocol="otlp",result="other_service"}' in metrics
 
 

@@ -9,6 +9,7 @@ from collector.customers.remote_write import START, CounterMapper, RemoteSample,
 from collector.customers.streams import StreamTracker
 from collector.export.message import field
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.observation import Outcome
 
 BORN = 1_800_000_000
@@ -137,6 +138,21 @@ def test_buckets_that_do_not_add_up_to_their_count_are_no_latencies() -> None:
     )
     assert sum(otlp.latency_buckets(metric, point, (3, 1, 2)).values()) == 3
     assert otlp.latency_buckets(metric, point, (3, 1, 1)) == {}
+
+
+def test_a_call_is_slow_only_if_its_whole_bucket_is() -> None:
+    def slow_calls(bounds, *counts):
+        point = DataPoint(attributes={}, start_ns=1, at_ns=2, values=(sum(counts), *counts), bounds=bounds)
+        metric = OtlpMetric(
+            resource=RESOURCE, scope="", name="db.client.operation.duration", temporality=DELTA, points=(point,)
+        )
+        buckets = otlp.latency_buckets(metric, point, point.values)
+        return sum(count for index, count in buckets.items() if index >= buckets_within(100)) if buckets else None
+
+    assert slow_calls((0.0, 5.0), 0, 90, 7) == 7  # the SDK's default bounds, meant for milliseconds
+    assert slow_calls((0.05, 0.1), 80, 10, 7) == 7
+    assert slow_calls((0.05,), 80, 17) == 0
+    assert slow_calls((), 97) is None
 
 
 # --- Prometheus ---------------------------------------------------------------------------------------------------------------
