@@ -27,6 +27,8 @@ FORGET_AFTER_SECONDS = 3600.0
 """A replica that has not responded for this long is forgotten."""
 LEAP_MIN = 1000
 """Counters that more than double between two pages, and grow by this much, may be those of an older replica."""
+JUMP_FACTOR = 10
+"""Without a start time, a counter that grows this many times faster than any before may be a standby's."""
 
 
 class _Replica(NamedTuple):
@@ -39,6 +41,8 @@ class _Replica(NamedTuple):
     """Above 0 if several processes have shown this start time."""
     highest: float = 0.0
     """The highest sum of all counters that a page with this start time has had."""
+    peak_rate: float | None = None
+    """The fastest growth of a counter per second since the counters last fell, or None before two pages are compared."""
 
 
 class Replicas:
@@ -81,8 +85,10 @@ class Replicas:
                 self._known[start] = self._known[start]._replace(seen_at=at, pages_to_skip=STEADY_PAGES)
         self._last_scrape_at = at
 
-    def increases(self, page: ProcessSnapshot) -> dict[str, int]:
-        """Return each sample's increase since the last stored page of the same replica."""
+    def increases(self, page: ProcessSnapshot, at: float) -> dict[str, int]:
+        """Return each sample's increase since the last stored page of the same replica, or none if that is unsure."""
+        if (replica := self._replica_of(page)) and _may_be_standby(replica, page, at):
+            return {}
         return deltas.increases(self._baseline_for(page), page.counts)
 
     def commit(self, page: ProcessSnapshot, at: float) -> None:
@@ -95,7 +101,8 @@ class Replicas:
         self._strangers = 0 if has_history else self._strangers + 1
         baseline = deltas.next_baseline(replica.baseline if replica and not is_indistinct else None, page.counts)
         highest = max(replica.highest if replica else 0.0, _total(page.counts))
-        self._known[self._key(page)] = _Replica(baseline, page, at, pages_to_skip, highest)
+        peak_rate = _peak_rate(replica, page, at) if replica else None
+        self._known[self._key(page)] = _Replica(baseline, page, at, pages_to_skip, highest, peak_rate)
         if pages_to_skip and self._key(page) in self._aliases.values():
             del self._known[self._key(page)]  # it did not waver after all: the next burst sees two replicas
         self._known = {key: known for key, known in self._known.items() if at - known.seen_at < FORGET_AFTER_SECONDS}
@@ -162,6 +169,38 @@ def _is_leap(baseline: ScrapedPage, total: float) -> bool:
 def _has_returned(replica: _Replica, page: ProcessSnapshot) -> bool:
     """Return True if the counters leap back to where they were before a seeming restart, which was a failover."""
     return _is_leap(replica.baseline, replica.highest) and _total(page.counts) >= replica.highest
+
+
+def _growth(before: ProcessSnapshot, after: ProcessSnapshot) -> dict[str, float]:
+    """Return the change of each counter that has a value on both pages."""
+    changes = ((name, after.counters.get(name, inf) - value) for name, value in before.counters.items())
+    return {name: change for name, change in changes if isfinite(change)}
+
+
+def _peak_rate(replica: _Replica, page: ProcessSnapshot, at: float) -> float | None:
+    """Return the replica's peak rate with this page. A jump raises it too, so that a lasting surge is counted."""
+    if page.started_at or at <= replica.seen_at:
+        return replica.peak_rate
+    changes = _growth(replica.page, page).values()
+    if min(changes, default=0.0) < 0:
+        return None
+    return max(replica.peak_rate or 0.0, max(changes, default=0.0) / (at - replica.seen_at))
+
+
+def _may_be_standby(replica: _Replica, page: ProcessSnapshot, at: float) -> bool:
+    """Return True if a page without a start time may hold the lifetime totals of another process.
+
+    Lower counts may be a standby's as well as a restart's. For higher counts only the largest counter is examined,
+    because a sudden surge of failures must be counted.
+    """
+    if page.started_at or not (growth := _growth(replica.page, page)):
+        return False
+    if min(growth.values()) < 0:
+        return True
+    if replica.peak_rate is None:
+        return False
+    plausible = JUMP_FACTOR * max(replica.peak_rate, 1.0) * (at - replica.seen_at)
+    return growth[max(growth, key=replica.page.counters.__getitem__)] > max(plausible, LEAP_MIN)
 
 
 def _is_another_process(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:

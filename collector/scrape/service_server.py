@@ -83,7 +83,7 @@ class ServiceServer:
         if process.counters and (missing := self.missing_labels(list(process.counters))):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         return ScrapeResult(
-            readings=self.readings(self._increases_by_version(process), at),
+            readings=self.readings(self._increases_by_version(process, at), at),
             warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if process.counters else "",
             commit=commit,
         )
@@ -103,9 +103,9 @@ class ServiceServer:
             readings += deltas.to_readings(counts | self._counts_by_series(increases, version), at, latencies)
         return tuple(readings)
 
-    def _increases_by_version(self, process: ProcessSnapshot) -> Mapping[str, Mapping[str, int]]:
+    def _increases_by_version(self, process: ProcessSnapshot, at: float) -> Mapping[str, Mapping[str, int]]:
         """Return the counters' increases, grouped by software version. A histogram that grew has all its buckets."""
-        increases = self._replicas.increases(process)
+        increases = self._replicas.increases(process, at)
         grown = {without_bound(sample) for sample in increases if sample in process.buckets}
         increases = {bucket: 0 for bucket in process.buckets if without_bound(bucket) in grown} | increases
         build_info, label = self._config.build_info, self._config.version_label

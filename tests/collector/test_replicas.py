@@ -113,6 +113,24 @@ def test_a_replica_with_little_weight_and_no_start_time_adds_no_past(usual, rare
     assert 0 < good <= 3000
 
 
+@pytest.mark.parametrize("standby", [(40_000, 300), (300, 40), (40_000, 9000), (150_000, 9000), (500_000, 9000)])
+def test_a_first_failover_to_a_busy_standby_counts_no_past(standby):
+    balancer = Balancer(Replica(100_000, 1200))
+    assert balancer.scrape(3) == (20, 2)
+    balancer.use(Replica(*standby))
+    assert balancer.scrape(3) == (40, 4)
+    assert balancer.problem == ""
+
+
+def test_without_a_start_time_only_the_first_of_several_rushes_is_lost():
+    replica = Replica(100_000, 1200)
+    balancer = Balancer(replica)
+    for _ in range(3):
+        balancer.scrape(5)
+        replica.counts.update({200: 5000, 500: 700})
+    assert balancer.scrape(1) == (10_140, 1414)
+
+
 def test_a_return_from_the_standby_counts_no_past():
     """Without start times, the failover itself looks like a restart."""
     primary = Replica(100_000, 1200)
@@ -130,9 +148,9 @@ def test_a_return_from_the_standby_counts_no_past():
 def test_a_surge_of_failures_counts(start):
     replica = Replica(1000, 5, start)
     balancer = Balancer(replica)
-    balancer.scrape(1)
+    balancer.scrape(3)
     replica.counts[500] += 50_000
-    assert balancer.scrape(1) == (10, 50_001)
+    assert balancer.scrape(1) == (30, 50_003)
 
 
 @pytest.mark.parametrize("seed", [None, 1, 2, 3])

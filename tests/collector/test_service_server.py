@@ -99,13 +99,16 @@ def test_what_was_not_written_comes_again() -> None:
     assert ledger.counts == {"shop/a": {"success": 7}}
 
 
-@pytest.mark.parametrize("tells", [True, False])
-def test_after_a_restart_all_began_at_nought(tells: bool) -> None:
-    """Whether or not the page says when its process started."""
+@pytest.mark.parametrize("has_start", [True, False])
+def test_the_first_page_after_a_restart_counts_only_with_a_start_time(has_start: bool) -> None:
+    """Without a start time, it could be a standby's page."""
     ledger = Ledger()
-    ledger.read(page({("/a", 200): 1000, ("/b", 200): 50}, 900 if tells else None))
-    ledger.read(page({("/a", 200): 3, ("/b", 200): 2}, ledger.at + 1 if tells else None))
-    assert ledger.counts == {"shop/a": {"success": 3}, "shop/b": {"success": 2}}
+    ledger.read(page({("/a", 200): 1000, ("/b", 200): 50}, 900 if has_start else None))
+    start = ledger.at + 1 if has_start else None
+    ledger.read(page({("/a", 200): 3, ("/b", 200): 2}, start))
+    ledger.read(page({("/a", 200): 13, ("/b", 200): 12}, start))
+    counted = (13, 12) if has_start else (10, 10)
+    assert ledger.counts == {"shop/a": {"success": counted[0]}, "shop/b": {"success": counted[1]}}
 
 
 def test_processes_behind_a_load_balancer_count_once_each() -> None:
