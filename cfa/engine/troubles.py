@@ -48,9 +48,15 @@ class TroubleMonitor:
             self._remote[collector] = await collector.troubles()
 
     def _reports(self) -> list[Trouble]:
-        """Return one report for each kind and component. Of several collectors, one that is in trouble counts."""
+        """Return one report for each kind and component."""
         reports = [*self._board.reports(), *(report for remote in self._remote.values() for report in remote)]
         merged: dict[tuple[TroubleKind, str], Trouble] = {}
-        for report in sorted(reports, key=lambda report: (not report.is_over, report.since)):
+        for report in sorted(reports, key=_precedence):
             merged[report.kind, report.component] = report
         return list(merged.values())
+
+
+def _precedence(report: Trouble) -> tuple[bool, float]:
+    """Rank the reports of several collectors. One in trouble counts, but one that can read a service is enough."""
+    prevails = report.is_over if report.kind is TroubleKind.COUNTERS_UNREADABLE else not report.is_over
+    return prevails, report.since

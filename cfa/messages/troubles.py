@@ -78,6 +78,13 @@ WORDING = {
         "list each replica's own address under counters.scrape, or use counters.prometheus",
         "counted again",
     ),
+    TroubleKind.COUNTERS_UNREADABLE: Wording(
+        "reading of request counters",
+        "fivenines cannot read a service's request counters",
+        "Its requests are not counted. An outage could go unnoticed.",
+        "check that the service runs; `fivenines config check --ask` shows why its counters cannot be read",
+        "readable again",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

@@ -27,6 +27,7 @@ from collector.scrape.replicas import INDISTINCT
 from collector.scrape.server import ScrapedServer, ScrapeResult
 from collector.scrape.service_server import ServiceServer
 from collector.scrape.store_server import StoreServer
+from collector.scrape.unreadable import UnreadableServices
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.series import TargetState
 from fivenines_core.wire.troubles import TroubleKind
@@ -68,13 +69,16 @@ class Scraper:
             lambda: sum(components.overflowed for components in components_per_service)
         )
         self._servers: list[ScrapedServer] = [*map(StoreServer, config.scraped)]
+        services: dict[str, str] = {}
         for counters, components in zip(config.service_counters, components_per_service, strict=True):
             for target in filter(config.should_scrape, counters.targets):
+                services[target.name] = counters.service
                 if counters.source == "prometheus":
                     server = PrometheusServer(counters, target, components, config.customers.replica_labels)
                     self._servers += [server, server.durations]
                 else:
                     self._servers.append(ServiceServer(counters, target, components))
+        self._unreadable = UnreadableServices(services, TROUBLES)
 
     def states(self) -> list[TargetState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
@@ -84,6 +88,7 @@ class Scraper:
     async def run(self) -> None:
         """Scrape until cancelled."""
         self._clear_removed_targets()
+        self._unreadable.clear_removed()
         if not self._servers:
             return
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
@@ -117,6 +122,7 @@ class Scraper:
                     await self._scrape(server, session)
             except Exception:
                 logger.exception("scrape of %s failed", server.target.name)
+                self._unreadable.record(server.target.name, "internal_error", loop.time())
             # Stay on the time grid. Scrapes missed because of a slow response are skipped, not made up in a burst.
             interval = max(self._config.scrape_interval_seconds, server.limits.interval_seconds)
             due += interval * max(1, -(-(loop.time() - due) // interval))
@@ -124,6 +130,7 @@ class Scraper:
     async def _scrape(self, server: ScrapedServer, session: aiohttp.ClientSession) -> None:
         result, at = await self._fetch_and_parse(server, session)
         target = server.target
+        self._unreadable.record(target.name, result.problem, asyncio.get_running_loop().time())
         if result.problem:
             self._gaps.record(target, result.problem, at)
         if result.problem == INDISTINCT:

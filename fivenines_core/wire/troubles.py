@@ -18,6 +18,7 @@ class TroubleKind(StrEnum):
     ENGINE_NAME_TAKEN = "engine_name_taken"
     COMPONENT_FAILED = "component_failed"
     REPLICAS_INDISTINCT = "replicas_indistinct"
+    COUNTERS_UNREADABLE = "counters_unreadable"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 
@@ -39,3 +40,8 @@ class Trouble:
     detail: str
     since: float
     is_over: bool = False
+
+
+def service_component(service: str) -> str:
+    """Return the component name under which a trouble with a whole service is reported."""
+    return f"service {service}"

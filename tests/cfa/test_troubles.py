@@ -1,5 +1,7 @@
 """The troubles of fivenines itself: their incidents, their messages and the warning about the disk."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from cfa.delivery.commit import internal_plan
@@ -7,14 +9,15 @@ from cfa.delivery.routes import Routes
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.rules.troubles import EVENT_SECONDS, evaluate
 from cfa.engine.faults import HEALTHY_AFTER_SECONDS, FaultReporter
+from cfa.engine.troubles import TroubleMonitor
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.lifecycle import close_incident
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from fivenines_core.io.troubles import TroubleBoard
 from fivenines_core.model.disk_forecast import DiskForecast, DiskUsage
-from fivenines_core.wire.troubles import TroubleKind
-from tests.cfa.checks.story import Story
+from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
+from tests.cfa.checks.story import Story, down
 
 GB = 10**9
 
@@ -62,6 +65,37 @@ def test_each_message_has_the_error_and_a_remedy(kind):
     site.board.report(kind, "collector", "/var/lib/fivenines/ledger.db: database or disk is full")
     site.wait(3)
     assert [fact.label for fact in site.messages[0].facts] == ["Collector", "Next"]
+
+
+@pytest.mark.parametrize(("service", "while_down"), [("shop", []), ("blog", ["TICKET"])])
+def test_unreadable_counters_get_no_ticket_while_their_service_is_down(service, while_down):
+    story, site = Story({"shop": {}, "blog": {}}), Site()
+    story.run(5)
+    story.run(60, down("shop"))
+    outage = story.sent[-1].incident
+    site.incidents[outage.id] = outage
+    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "10.0.1.5:9090: timeout")
+    assert site.wait(3) == while_down
+    site.incidents[outage.id] = close_incident(outage, site.now, RESOLVED).incident
+    assert site.wait(3) == ["TICKET"]
+
+
+@pytest.mark.parametrize(("kind", "opened"), [(TroubleKind.COUNTERS_UNREADABLE, 0), (TroubleKind.CANNOT_STORE, 1)])
+async def test_one_collector_that_reads_a_service_is_enough(kind, opened):
+    class Collector:
+        def __init__(self, is_over):
+            self.report = Trouble(kind, "service shop", "", 100.0, is_over)
+
+        async def troubles(self):
+            return [self.report]
+
+    events = []
+
+    async def decide(rule, since):
+        events.extend(rule([]))
+
+    await TroubleMonitor(TroubleBoard(), [Collector(True), Collector(False)], SimpleNamespace(decide=decide)).poll()
+    assert len({event.incident.id for event in events}) == opened
 
 
 def test_a_restart_is_no_all_clear():

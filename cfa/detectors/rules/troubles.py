@@ -15,7 +15,7 @@ from cfa.incidents.lifecycle import (
     warning_example,
 )
 from cfa.messages.troubles import WORDING
-from fivenines_core.wire.troubles import Trouble, TroubleKind
+from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
 
 OVER, REPORTED, NOT_REPORTED = "trouble_over", "trouble_reported", "trouble_no_longer_reported"
 PAGING = frozenset({TroubleKind.CANNOT_STORE, TroubleKind.OUT_OF_FILES, TroubleKind.EVALUATION_FAILED})
@@ -35,7 +35,7 @@ def current(reports: Iterable[Trouble], now: float) -> list[Trouble]:
 
 
 def evaluate(
-    reports: Sequence[Trouble], known: Iterable[Incident], *, now: float, watched_since: float
+    reports: Sequence[Trouble], known: Sequence[Incident], *, now: float, watched_since: float
 ) -> list[IncidentEvent]:
     """Open, update and close the incidents about troubles.
 
@@ -50,7 +50,7 @@ def evaluate(
         troubles = [trouble for trouble in current(reports, now) if trouble.kind is kind]
         incident = next((incident for incident in own if incident.state == "open"), None)
         if incident is None:
-            if any(trouble.since > closed_at for trouble in troubles):
+            if any(trouble.since > closed_at and not _is_explained(trouble, known) for trouble in troubles):
                 signal = AlarmSignal.PAGE if kind in PAGING else AlarmSignal.TICKET
                 events += open_incident(Detection(signal, kind.value, now, _details(troubles)))
         elif troubles:
@@ -58,6 +58,16 @@ def evaluate(
         elif reason := _end_reason(kind, incident, reports, now, watched_since):
             events.append(close_incident(incident, now, reason))
     return events
+
+
+def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
+    """Return True if the trouble is that of a service whose checks have already found it down."""
+    return any(
+        trouble.component in map(service_component, incident.services)
+        for incident in incidents
+        if incident.checks
+        and (incident.state, incident.severity, incident.category) == ("open", "page", "availability")
+    )
 
 
 def _update(incident: Incident, troubles: Sequence[Trouble], now: float) -> list[IncidentEvent]:
