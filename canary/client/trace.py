@@ -50,6 +50,8 @@ class Trace(msgspec.Struct):
     """The last URL that redirects led to, without secrets."""
     awaited_proxy: str | None = None
     """The proxy's ``HOST:PORT``, while the attempt is trying to reach it."""
+    has_timed_out: bool = False
+    """The deadline ended the attempt, even if the verdict names another reason."""
     ended: float = 0.0
     verdict: Verdict | None = None
 
@@ -65,6 +67,7 @@ class Trace(msgspec.Struct):
 
     def time_out(self) -> None:
         """Record that the deadline passed in the current step."""
+        self.has_timed_out = True
         if self.awaited_proxy is None:
             self.fail(timeout_reason(self.phase))
         else:

@@ -109,7 +109,7 @@ class Recorder:
         """Count the result. Return False if it is discarded because this host stalled or is at fault."""
         verdict, trace = result.verdict, result.trace
         host_stalled = verdict.outcome.is_bad and self._lag_ticker.explains_failure(
-            result.intended, trace.ended, is_timeout=verdict.reason in TIMEOUT_REASONS
+            result.intended, trace.ended, is_timeout=trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
         )
         if host_stalled or _is_own_fault(result):
             if result.level is Level.ATTEMPT:

@@ -11,6 +11,8 @@ NOTICED_SECONDS = 0.025
 """Shorter stalls are ordinary scheduling, and are not recorded."""
 LONG_SECONDS = 0.25
 """A stall of this length is left out of the latency of the probes in flight."""
+UNSEEN_SECONDS = 0.1
+"""The loop is watched at this interval, so a stall may have begun this long before it was noticed."""
 STOOD_STILL_SECONDS = 5.0
 """After a stall of this length, the server has probably closed the connection, and any response is out of date."""
 MAX_LOST_RATIO = 0.25
@@ -48,17 +50,20 @@ class StallLog:
             stalls.popleft()
 
     def lost_seconds(self, start: float, end: float, min_seconds: float = 0.0) -> float:
-        """Return how much of ``[start, end]`` lies in stalls of at least ``min_seconds``."""
+        """Return how much of ``[start, end]`` may lie in stalls of at least ``min_seconds``."""
+        return self._overlap(start, end, min_seconds, UNSEEN_SECONDS)
+
+    def _overlap(self, start: float, end: float, min_seconds: float = 0.0, unseen: float = 0.0) -> float:
         lost = 0.0
         for stall in reversed(self._stalls):
             if stall.end <= start:
                 break
             if stall.seconds >= min_seconds and stall.start < end:
-                lost += min(end, stall.end) - max(start, stall.start)
+                lost += min(end, stall.end) - max(start, stall.start - unseen)
         return lost
 
     def explains_failure(self, start: float, end: float, *, is_timeout: bool) -> bool:
         """Return True if stalls may have caused the failure of a probe that ran from ``start`` to ``end``."""
-        if self.lost_seconds(start, end, STOOD_STILL_SECONDS):
+        if self._overlap(start, end, STOOD_STILL_SECONDS):
             return True
-        return is_timeout and self.lost_seconds(start, end) > MAX_LOST_RATIO * (end - start)
+        return is_timeout and self._overlap(start, end) > MAX_LOST_RATIO * (end - start)

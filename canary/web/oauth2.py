@@ -52,7 +52,7 @@ class TokenCache:
             async with asyncio.timeout(deadline - now):
                 await self._lock.acquire()
         except TimeoutError:
-            return self._failure(Trace(phase=Phase.WAIT), "token_failed", "timeout")
+            return self._failure(Trace(phase=Phase.WAIT, has_timed_out=True), "token_failed", "timeout")
         try:
             if self._expires_at > old_expiry:  # another probe got one meanwhile
                 return self._token
@@ -111,6 +111,7 @@ class TokenCache:
     def _failure(self, trace: Trace, reason: str, problem: str) -> Trace:
         """Return a failure without the token endpoint's address, which is not one of the service's."""
         failure = Trace(phase=trace.phase, status=trace.status, headers=trace.headers, ended=monotonic())
+        failure.has_timed_out = trace.has_timed_out
         masked = without_secrets(problem, [client_secret(self._settings)], anywhere=True)
         failure.fail(reason, f"{summarize_request('POST', self._settings.token_url)}: {masked}")
         return failure

@@ -324,6 +324,34 @@ async def test_a_server_that_hung_up_on_a_process_that_stood_still_is_not_blamed
 
 
 @pytest.mark.slow
+async def test_a_timeout_under_another_name_is_not_blamed_on_the_service_after_a_stall() -> None:
+    """A conversation that the deadline cuts off in the middle of a reply ends as ``answer_mismatch``."""
+    stalls = [1.5]
+
+    async def greet(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(b"220-mail.example\r\n")
+        await asyncio.sleep(0.1)
+        if stalls:
+            time.sleep(stalls.pop())  # noqa: ASYNC251 - the stall is the point
+            await asyncio.sleep(0.05)
+        writer.write(b"220 ready\r\n")
+        writer.close()
+
+    server = await asyncio.start_server(greet, "127.0.0.1", 0)
+    check = {"kind": "tcp", "name": "mail", "host": "127.0.0.1", "port": server.sockets[0].getsockname()[1]}
+    check |= {"talk": [{"expect": "^220 "}], "cadence_seconds": 1, "deadline_seconds": 1}
+    checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([check])
+    async with (
+        server,
+        world() as (dns, store, collector),
+        running(config(dns, store, (collector.url,), free_ports(), checks=checks, endpoints=())) as ready,
+    ):
+        await asyncio.wait_for(ready.wait(), 30)
+        await collector.until(lambda: any(reading.counts.get(Outcome.SUCCESS) for reading in collector.readings()))
+    assert not [failure.reason for reading in collector.readings() for failure in reading.failures]
+
+
+@pytest.mark.slow
 async def test_a_host_that_stalls_again_and_again_still_reports_a_service_that_hangs() -> None:
     async def hang(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.read()

@@ -2,6 +2,7 @@
 
 import pytest
 
+from canary.self_check.selfcheck import LAG_TICK_SECONDS, LagTicker
 from canary.self_check.stalls import StallLog
 
 
@@ -35,4 +36,15 @@ def test_another_failure_counts_unless_the_process_stood_still():
 
 
 def test_a_stall_that_several_probes_see_is_counted_once():
-    assert stalled((1.0, 1.5), (1.0, 1.6), (1.0, 1.55)).lost_seconds(0.0, 10.0) == pytest.approx(0.6)
+    assert stalled((1.0, 1.5), (1.0, 1.6), (1.0, 1.55)).lost_seconds(1.0, 10.0) == pytest.approx(0.6)
+
+
+def test_a_fast_service_is_not_slow_if_the_canary_stalls_at_every_round_trip():
+    """The process runs for a moment every 0.6 s. Its ticker notices each stall only from the next tick on."""
+    ticker = LagTicker()
+    for turn in range(5):
+        ticker._expected = 1 + turn * 0.6 + LAG_TICK_SECONDS
+        ticker._record_lag(1 + turn * 0.6 + 0.6)
+    assert ticker.running_seconds(1.0, 4.0) < 0.05
+    ticker._expected = 7.0
+    assert ticker.running_seconds(1.0, 6.0) == pytest.approx(2.0)
