@@ -16,7 +16,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
-from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble
+from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind
 
 RESPONSE_TIMEOUT_SECONDS = 5.0
 """The time allowed for a response beyond the requested long-poll wait."""
@@ -79,7 +79,7 @@ class CollectorClient:
 
     async def troubles(self) -> list[Trouble]:
         """Fetch the collector's reports on its own troubles; raise :class:`FeedUnavailable`."""
-        body = await self._get(TROUBLES_PATH, {}, RESPONSE_TIMEOUT_SECONDS)
+        body = await self._get(TROUBLES_PATH, {"kinds": ",".join(TroubleKind)}, RESPONSE_TIMEOUT_SECONDS)
         return _decode_body(TROUBLES_PATH, _decode_troubles, body)
 
     async def fetch(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:

@@ -57,6 +57,12 @@ _QUERIES_WITHOUT_COMMIT = frozenset(
 )
 """All other queries make the ledger commit its pending successes first, so that they see every accepted batch."""
 
+_DEFAULT_TROUBLE_KINDS = (
+    "cannot_store,disk_nearly_full,out_of_files,backup_failed,evaluation_failed,engine_name_taken,component_failed,"
+    "replicas_indistinct,data_damaged,state_lost"
+)
+"""An engine that names no kinds knows only these, and refuses a whole list that holds another. Never add one."""
+
 
 def _error_response(status: int, code: str, detail: str, **extra: Any) -> web.Response:
     return json_response({"error": code, "detail": detail, **extra}, status)
@@ -322,8 +328,9 @@ class CollectorApi:
         return render_metrics(request, self._registry, *extra_collectors)
 
 
-async def _get_troubles(_request: web.Request) -> web.StreamResponse:
-    return json_response(TROUBLES.reports())
+async def _get_troubles(request: web.Request) -> web.StreamResponse:
+    kinds = request.query.get("kinds", _DEFAULT_TROUBLE_KINDS).split(",")
+    return json_response([trouble for trouble in TROUBLES.reports() if trouble.kind in kinds])
 
 
 async def _stream_rows(request: web.Request, chunks: AsyncIterator[list[Any]]) -> web.StreamResponse:

@@ -2,6 +2,7 @@
 
 import time
 
+from cfa.feeds.collector_client import CollectorClient
 from collector.ingest import overload
 from collector.ingest.overload import FORGET_SECONDS, OVER_SECONDS, Overloads
 from fivenines_core.io.troubles import TROUBLES
@@ -53,3 +54,13 @@ async def test_the_collector_reports_the_trouble_and_its_end(client, monkeypatch
         await client.post(batch(sequence=number, **sent))
         reports = [(t.component, t.is_over) for t in TROUBLES.reports() if t.kind is TroubleKind.OVERLOADED]
         assert reports == [("canary az1-canary-1", is_over)]
+
+
+async def test_an_older_engine_gets_no_kind_of_trouble_that_would_make_it_refuse_the_whole_list(client):
+    TROUBLES.report(TroubleKind.OVERLOADED, "canary az1-canary-1", "no CPU")
+    TROUBLES.report(TroubleKind.OUT_OF_FILES, "canary az1-canary-1", "no files")
+    kinds = {trouble["kind"] for trouble in (await client.get("/v1/troubles"))[1]}
+    assert kinds & {"out_of_files", "overloaded"} == {"out_of_files"}
+    engine = CollectorClient(client.base)
+    assert {trouble.kind for trouble in await engine.troubles()} >= {"out_of_files", "overloaded"}
+    await engine.close()
