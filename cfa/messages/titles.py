@@ -10,6 +10,7 @@ from cfa.messages.counters import describe_counters, describe_slowness
 from cfa.messages.description import Description, Situation
 from cfa.messages.jobs import describe_job
 from cfa.messages.locations import describe_locations
+from cfa.messages.message import Fact
 from cfa.messages.store import describe_store
 from cfa.messages.troubles import describe_trouble
 from fivenines_core.model.inventory import Inventory
@@ -38,8 +39,28 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
 
 
 def describe(situation: Situation) -> Description:
-    """Return the description of an incident."""
-    return next((write for matches, write in _KINDS if matches(situation.incident)), describe_store)(situation)
+    """Return the description of an incident.
+
+    One that its kind's module cannot describe, perhaps stored by another release, goes by its summary. An error here
+    would take down every list that holds the incident.
+    """
+    write = next((write for matches, write in _KINDS if matches(situation.incident)), describe_store)
+    try:
+        return write(situation)
+    except (LookupError, ValueError) as error:
+        return _describe_by_summary(situation, error)
+
+
+def _describe_by_summary(situation: Situation, error: Exception) -> Description:
+    incident = situation.incident
+    return Description(
+        subject=f"incident {incident.id}",
+        title=incident.summary,
+        lead=f"It began at {situation.time(incident.first_failure_at)}.",
+        services=incident.services,
+        facts=(Fact("Note", f"fivenines cannot describe this incident in full: {error!r}"),),
+        steps=("check what the title names",),
+    )
 
 
 def title_of(incident: Incident, inventory: Inventory = NO_INVENTORY) -> str:

@@ -11,12 +11,13 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 from urllib.parse import unquote
 
 import aiohttp
 import msgspec
 
+from dashboards.console.payloads.incidents import Incident, parse_incident
 from dashboards.console.payloads.monitoring import EnginePair, Monitoring
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
@@ -184,6 +185,21 @@ def _decode(response: EngineResponse, kind: type[PayloadT], path: str) -> Payloa
     if response.status != 200:
         raise Unavailable(response.problem or f"The alarm engine responded with HTTP {response.status}")
     try:
-        return msgspec.json.decode(response.body, type=kind, strict=False)
+        return _parse(response.body, kind)
     except msgspec.DecodeError as error:
         raise Unavailable(f"The alarm engine's response is not understood: {error}") from error
+
+
+def _parse(body: bytes, kind: type[PayloadT]) -> PayloadT:
+    """Decode a response. If that fails, read its incidents one by one, so that an odd one does not hide the others."""
+    try:
+        return msgspec.json.decode(body, type=kind, strict=False)
+    except msgspec.ValidationError as error:
+        logger.info("unexpected value in the alarm engine's response: %s", error)
+    fields = msgspec.json.decode(body, type=dict[str, Any])
+    if kind is Incident:
+        fields = msgspec.to_builtins(parse_incident(fields))
+    elif "incidents" in fields:
+        incidents = msgspec.convert(fields["incidents"], list[dict[str, Any]])
+        fields["incidents"] = msgspec.to_builtins([parse_incident(incident) for incident in incidents])
+    return msgspec.convert(fields, kind, strict=False)

@@ -22,7 +22,7 @@ from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
 from dashboards.console.incident_page import REASON_TEXTS
-from dashboards.console.payloads.incidents import Incident
+from dashboards.console.payloads.incidents import parse_incident
 from dashboards.console.payloads.monitoring import Target
 from dashboards.console.payloads.status import Status
 from fivenines_core.model.formatting import budget_percent, duration, local_time
@@ -104,7 +104,7 @@ def describe_slow_detection(status: dict[str, Any]) -> str:
 def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
     """Render the overall state, in the same wording as the console."""
     at = local_time(status["at"], status.get("time_zone", "UTC"))
-    parsed_incidents = msgspec.convert(incidents, list[Incident])
+    parsed_incidents = [parse_incident(incident) for incident in incidents]
     opened, closed = (
         [incident for incident in parsed_incidents if (incident.state == "open") is is_open and not incident.is_blip]
         for is_open in (True, False)
@@ -213,9 +213,7 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
     for incident in incidents:
         is_open, times = incident["state"] == "open", _describe_times(incident)
         acknowledgement = incident.get("acknowledged_by") and f"acknowledged by {incident['acknowledged_by']}"
-        facts = " · ".join(
-            filter(None, (times, notification_summary(msgspec.convert(incident, Incident)), acknowledgement))
-        )
+        facts = " · ".join(filter(None, (times, notification_summary(parse_incident(incident)), acknowledgement)))
         description = Text(escape_for_terminal(incident_title(incident))).append(
             f"\n{escape_for_terminal(facts)}\n{incident['id']}", style="dim"
         )
@@ -286,7 +284,7 @@ def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
 def _extra_rows(incident: dict[str, Any]) -> list[tuple[str, str]]:
     acknowledged_at = format_timestamp(incident.get("acknowledged_at"), incident.get("time_zone", "UTC"))
     rows = {
-        "Delivery": notification_summary(msgspec.convert(incident, Incident)),
+        "Delivery": notification_summary(parse_incident(incident)),
         "Acknowledged": incident.get("acknowledged_at") and f"by {incident['acknowledged_by']} at {acknowledged_at}",
         "Muted by": ", ".join(incident.get("muted_by", ())),
         "Merged into": incident.get("folded_into"),

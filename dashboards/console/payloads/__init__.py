@@ -1,7 +1,8 @@
 """The alarm engine's JSON responses, as the structs that the console decodes them into.
 
 Unknown keys are ignored and missing ones default to "not reported", so that a newer alarm engine does not break the
-console. A value of the wrong type raises ``msgspec.ValidationError``. ``docs/reference/api.md`` specifies the API.
+console. A value of the wrong type raises ``msgspec.ValidationError``, but ``parse_incident`` only leaves out that
+field. ``docs/reference/api.md`` specifies the API.
 
 These field names recur:
 

@@ -1,5 +1,8 @@
 """Incidents and their notifications (pure)."""
 
+from collections.abc import Mapping
+from typing import Any
+
 import msgspec
 
 
@@ -189,6 +192,23 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     def main_reason(self) -> str:
         """The most frequent failure reason, or "" if none was counted."""
         return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
+
+
+def parse_incident(fields: Mapping[str, Any]) -> Incident:
+    """Convert an incident's JSON, leaving out any field of an unexpected type so that the rest can be shown."""
+    try:
+        return msgspec.convert(fields, Incident, strict=False)
+    except msgspec.ValidationError:
+        readable = {name: value for name, value in fields.items() if _is_readable(name, value)}
+        return msgspec.convert(readable, Incident, strict=False)
+
+
+def _is_readable(name: str, value: object) -> bool:
+    try:
+        msgspec.convert({"id": "", name: value}, Incident, strict=False)
+    except msgspec.ValidationError:
+        return False
+    return True
 
 
 class Incidents(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,0 +1,90 @@
+"""The console over the alarm engine's real API, and the terminal's views of it."""
+
+import asyncio
+import contextlib
+import io
+from collections.abc import AsyncIterator, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from urllib.parse import quote
+
+import aiohttp
+from aiohttp.test_utils import TestServer
+from prometheus_client import CollectorRegistry
+from rich.console import Console
+
+from cfa.api.metrics import CfaMetrics
+from cfa.api.routes import Api
+from cfa.delivery.outbox import Outbox
+from cfa.delivery.planning import Planner
+from cfa.engine.engine import Engine
+from cfa.engine.evaluator import Evaluator
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.incident import Incident
+from dashboards.config import ConsoleConfig
+from dashboards.console import app
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.status import render_screen
+from fivenines.commands.views import incident_table, incident_text
+from tests.cfa.test_triage import Quiet
+from tests.ports import free_port
+
+
+@dataclass
+class Readers:
+    """A browser for the console, and the commands' client."""
+
+    browser: aiohttp.ClientSession
+    client: AlarmEngineClient
+
+    async def fetch(self, path: str) -> dict:
+        """Return a response of the alarm engine."""
+        return await asyncio.to_thread(self.client._get, path)
+
+    async def page(self, path: str) -> str:
+        """Return a page of the console, which must answer 200."""
+        async with self.browser.get(path) as response:
+            text = await response.text()
+            assert response.status == 200, (path, text[-1500:])
+            return text
+
+    async def incident(self, name: str) -> tuple[str, str]:
+        """Return an incident's page and the output of ``incidents show``."""
+        shown = incident_text(await asyncio.to_thread(self.client.incident, name))
+        return await self.page(f"/incidents/{quote(name, safe='')}"), shown
+
+    async def incident_list(self) -> str:
+        """Return the output of ``incidents list``."""
+        return printed(incident_table((await asyncio.to_thread(self.client.search, {"limit": 1000}))["incidents"]))
+
+    async def status(self, service: str | None = None, *, detail: bool = False) -> str:
+        """Return the output of ``status``."""
+        return printed((await asyncio.to_thread(render_screen, self.client, 200, service, detail=detail))[0])
+
+
+def printed(renderable) -> str:
+    console = Console(file=io.StringIO(), width=200)
+    console.print(renderable)
+    return console.file.getvalue()
+
+
+@contextlib.asynccontextmanager
+async def readers_of(evaluator: Evaluator, folder: Path, stored: Iterable[Incident] = ()) -> AsyncIterator[Readers]:
+    """Serve an evaluator's state and the ``stored`` incidents. There is no collector, and so no graphs."""
+    config = evaluator.config.model_copy(update={"data_dir": folder})
+    with StateStore(folder / "state.db") as store:
+        store.apply(Commit(incidents=tuple((incident.opened_at, incident) for incident in stored)), evaluator.at)
+        engine = Engine(config, store, Quiet(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at)
+        metrics = CfaMetrics(engine, Outbox(store, ()))
+        api = Api(engine, store, metrics, CollectorRegistry(), internal_status=lambda: {"delivery": {}, "tasks": []})
+        async with TestServer(api.application()) as server:
+            url, ready = str(server.make_url("")), asyncio.Event()
+            settings = ConsoleConfig(port=free_port(), cfa=url)
+            console = asyncio.create_task(app.run(settings, ready))
+            try:
+                await ready.wait()
+                async with aiohttp.ClientSession(f"http://127.0.0.1:{settings.port}") as browser:
+                    yield Readers(browser, AlarmEngineClient(url, timeout_seconds=60))
+            finally:
+                console.cancel()
+                await asyncio.gather(console, return_exceptions=True)
