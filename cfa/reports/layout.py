@@ -24,11 +24,13 @@ from cfa.reports.model import (
     source_rank,
 )
 from cfa.reports.summary import worst_first
+from fivenines_core.model.formatting import join_names
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.AvailabilityFigure.source`, in display order."""
 MIN_COVERAGE = 0.9
 """Below this fraction of observed time, even the shortest summary mentions the coverage."""
+MAX_NAMED_SERVICES = 3
 SERVICE_TITLES = ("Checks", "Parts of services")
 TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Locations", "Zones of the servers", "Reads and writes")
 
@@ -153,7 +155,35 @@ def one_line_summary(report: Report) -> str:
     best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
     if best_coverage < MIN_COVERAGE:
         phrases.append(wording.coverage(best_coverage))
-    return "; ".join(filter(None, (*phrases, jobs_outcome(report)))) or "No service or table was observed"
+    summary = "; ".join(filter(None, (*phrases, jobs_outcome(report)))) or "No service or table was observed"
+    return f"{summary}. {note}" if (note := cut_off_note(report)) else summary
+
+
+def counted_until(report: Report) -> str:
+    """Return a clause with the end of a running period's counts. Empty for the long-term history, which ends earlier."""
+    is_running = report.start <= report.computed_at < report.end and report.incidents_known
+    return f", counted until {report.span.format_time(report.until)}" if is_running else ""
+
+
+def uncounted_services(report: Report) -> list[str]:
+    """Return the services with an outage that lasts beyond the counts, which lag the incidents by up to five minutes."""
+    services = (
+        outage.service
+        for incident in report.incidents
+        if (incident.failures or incident.severity == "page") and not incident.is_job
+        for outage in incident.outages
+        if outage.overlaps(report.until, report.end)
+    )
+    return list(dict.fromkeys(services)) if report.until < report.end else []
+
+
+def cut_off_note(report: Report) -> str:
+    """Say until when a running period is counted, if an outage is missing from the counts; otherwise return ""."""
+    titles = [report.title_of(service) for service in uncounted_services(report)]
+    if not titles:
+        return ""
+    names = join_names(titles) if len(titles) <= MAX_NAMED_SERVICES else wording.counted(len(titles), "service")
+    return f"Later failures of {names} are not counted yet: the figures end at {report.span.format_time(report.until)}."
 
 
 def describe_failures(page: Headline, report: Report) -> str:
@@ -173,11 +203,12 @@ def describe_failures(page: Headline, report: Report) -> str:
         f", {wording.duration(seconds)} in all. " if seconds else ". "
     )
     caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""
-    return (
-        (incident_sentence if incidents else "")
-        + wording.describe_failed_requests(page.figure.bad, page.figure.n)
-        + caveat
-    )
+    requests = wording.describe_failed_requests(page.figure.bad, page.figure.n)
+    uncounted = uncounted_services(report)
+    if page.name in uncounted or (uncounted and page.figure.scope_kind == "region"):
+        until = report.span.format_time(report.until)
+        requests = f"{requests.removesuffix('.')} until {until}; later failures are not counted yet."
+    return (incident_sentence if incidents else "") + requests + caveat
 
 
 def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:

@@ -91,6 +91,8 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
         report=report,
         subject=layout.title_subject(report),
         jobs=job_lines(report),
+        counted_until=layout.counted_until(report),
+        cut_off_note=layout.cut_off_note(report),
         lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
         **values,
     )

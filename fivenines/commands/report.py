@@ -86,14 +86,15 @@ def _load_report(settings: Config, week: str | None, history: str | None) -> Rep
 
 def _write_files(content: Report, formats: list[str], out: Path) -> None:
     from cfa.reports.files import write_report  # noqa: PLC0415
-    from cfa.reports.layout import one_line_summary  # noqa: PLC0415
+    from cfa.reports.layout import counted_until, one_line_summary  # noqa: PLC0415
 
     try:
         with spinner(f"Writing {', '.join(formats)}"):
             paths = write_report(content, formats, out.expanduser())
     except OSError as error:
         fail(f"fivenines report: {out} cannot be written ({error.strerror}): name another folder with --out")
-    typer.echo(f"{content.span}{': provisional' if content.provisional else ''}\n{one_line_summary(content)}", err=True)
+    typer.echo(f"{content.span}{': provisional' if content.provisional else ''}{counted_until(content)}", err=True)
+    typer.echo(one_line_summary(content), err=True)
     for path in paths:
         typer.echo(path)
 

@@ -12,13 +12,14 @@ import pytest
 from cfa.reports.build import ReportTerms, build_report
 from cfa.reports.edition import KEPT_WEEKS, delete_old_editions
 from cfa.reports.files import write_report
+from cfa.reports.incidents import ReportedIncident
 from cfa.reports.layout import build_headlines, describe_failures, mail_facts, one_line_summary
 from cfa.reports.model import Report
 from cfa.reports.page import render, render_mail_body
 from cfa.reports.wording import budget
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
-from tests.cfa.sample_report import WEEK, rows, sample
+from tests.cfa.sample_report import INCIDENTS, WEEK, at, rows, sample
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program
 
@@ -70,6 +71,23 @@ def test_the_subject_admits_what_nobody_watched() -> None:
     monday = [one for one in rows("shop") if 0 <= one.start - WEEK.start < 86400]
     report = build_report(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
     assert one_line_summary(report) == "2 services: 1 unobserved, 1 met; watched 14 % of the time"
+
+
+def test_a_running_week_says_that_its_figures_lack_the_latest_outage() -> None:
+    """The outage begins on Tuesday at 14:40, so the counts have it only from 14:45, and all of it from 14:55."""
+    counts = [row for row in rows("shop") if at(1, 14) <= row.start < at(1, 15)]
+    incidents = [ReportedIncident.of(INCIDENTS[2])]
+    report = build_report(TERMS, WEEK, counts, (), incidents, now=at(1, 14, 43))
+    (shop,) = build_headlines(report)
+    assert (shop.figure.ratio, len(shop.outages)) == (1.0, 1)
+    assert "failed until Tue 14:40; later failures are not counted yet." in describe_failures(shop, report)
+    for text in (one_line_summary(report), render(report), *render_mail_body(report, "")):
+        assert "Later failures of shop are not counted yet: the figures end at Tue 14:40." in text
+
+    later = build_report(TERMS, WEEK, counts, (), incidents, now=at(1, 15, 1))
+    mail = render_mail_body(later, "")[0]
+    assert "counted until Tue 15:00\n" in mail
+    assert "not counted yet" not in mail + one_line_summary(later)
 
 
 def test_an_overspent_budget_and_a_promise_of_100_percent_have_words() -> None:
