@@ -23,10 +23,14 @@ PAGES_FILE = "pages.log"
 T = TypeVar("T")
 
 
-def build_destinations(config: CfaConfig) -> list[DestinationClient]:
-    """Build the log destination and then the configured ones. Raises ``RuntimeError`` if a package is missing."""
+def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[DestinationClient]:
+    """Build the log destination and then the configured ones. Raises ``RuntimeError`` if a package is missing.
+
+    For ``is_stored``, see :class:`MessageContext`.
+    """
+    context = MessageContext(config.console_url, config.inventory, is_stored)
     return [
-        _build_destination(name, settings, config)
+        _build_destination(name, settings, config, context)
         for name, settings in destinations_by_name(config.destinations).items()
     ]
 
@@ -44,8 +48,10 @@ def build_pacers(config: CfaConfig) -> dict[str, Pacer]:
     }
 
 
-def _build_destination(name: str, settings: DestinationConfig, config: CfaConfig) -> DestinationClient:
-    context, prefix = MessageContext(config.console_url, config.inventory), config.dedup_prefix
+def _build_destination(
+    name: str, settings: DestinationConfig, config: CfaConfig, context: MessageContext
+) -> DestinationClient:
+    prefix = config.dedup_prefix
     match settings.kind:
         case "log":
             path = Path(settings.url.removeprefix("file://")) if settings.url else config.data_dir / PAGES_FILE

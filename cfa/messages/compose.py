@@ -64,12 +64,13 @@ def _open_message(situation: Situation, description: Description, context: Messa
         title=description.title,
         lead=" ".join(filter(None, (change, _CHANGES.get(reason), description.lead))),
         services=description.rows,
-        link=Link("Acknowledge" if wants_acknowledgement else "Details", context.incident_url(incident.id)),
+        link=context.link("Acknowledge" if wants_acknowledgement else "Details", incident.id),
         runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
     )
     owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
     facts = [*_note_facts(incident, situation.at), *description.facts, *_cost_facts(situation, description), *owners]
-    return _with_facts(message, facts, Fact("Next", description.steps[0]))
+    step = description.steps[0] if context.is_stored else "nothing to do; it ends by itself"
+    return _with_facts(message, facts, Fact("Next", step))
 
 
 def _closing_message(situation: Situation, description: Description, context: MessageContext) -> Message:
@@ -80,7 +81,7 @@ def _closing_message(situation: Situation, description: Description, context: Me
         title=ending.title,
         lead=ending.lead,
         services=tuple(_duration_rows(situation)) if not ending.steps else (),
-        link=Link("Details", context.incident_url(incident.folded_into or incident.id)),
+        link=context.link("Details", incident.folded_into or incident.id),
         is_all_clear=not ending.steps,
     )
     if incident.closed_reason == CENTRE_CUT_OFF:  # its failures and their cost were not real

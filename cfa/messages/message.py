@@ -15,14 +15,23 @@ MAX_QUOTE_WORDS, MAX_QUOTE_CHARS = 14, 120
 
 @dataclass(frozen=True, slots=True)
 class MessageContext:
-    """The settings that messages need besides the incident."""
+    """The settings that messages need besides the incident.
+
+    ``is_stored`` is False for a test page that bypasses the alarm engine, so that the console does not know it.
+    """
 
     console_url: str
     inventory: Inventory = Inventory()  # noqa: RUF009 -- immutable
+    is_stored: bool = True
 
     def incident_url(self, incident_id: str) -> str:
-        """Return the address of an incident in the console."""
-        return f"{self.console_url.rstrip('/')}/incidents/{incident_id}"
+        """Return the address of an incident in the console, or that of the console if the incident is not stored."""
+        home = f"{self.console_url.rstrip('/')}/"
+        return f"{home}incidents/{incident_id}" if self.is_stored else home
+
+    def link(self, label: str, incident_id: str) -> "Link":
+        """Return the link to :meth:`incident_url`."""
+        return Link(label if self.is_stored else "Console", self.incident_url(incident_id))
 
 
 class Fact(NamedTuple):

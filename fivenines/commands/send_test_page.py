@@ -1,7 +1,7 @@
 """Send each notification destination a test page and its resolution, for ``fivenines config check --ask`` (shell).
 
 The page is the same as that of ``fivenines drill page``, but it is sent directly instead of through the alarm engine's
-delivery queue. It therefore needs no running alarm engine, and is not retried.
+delivery queue. It therefore needs no running alarm engine, is not retried, and has no incident to link to.
 """
 
 import asyncio
@@ -32,7 +32,7 @@ async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult
 
     Raise ``RuntimeError`` if a destination needs a Python package that is not installed.
     """
-    destinations = build_destinations(config)
+    destinations = build_destinations(config, is_stored=False)
     now = time.time()
     opening_events = start_drill({"region": config.region}, by, now)
     events = [*opening_events, close_incident(opening_events[-1].incident, now, OVER)]

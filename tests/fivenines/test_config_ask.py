@@ -43,7 +43,10 @@ def test_the_test_page_links_to_the_configured_console(tmp_path: Path) -> None:
         settings = {"services": {"shop": shop.url()}, "notify": [{"webhook": hook.url()}], "console": {"port": port}}
         path.write_text(yaml.safe_dump(settings | {"state_dir": str(tmp_path / "state")}))
         assert RUN.invoke(app, ["config", "check", "--ask", "--config", str(path)]).exit_code == 0
-        assert {page["externalURL"] for page in hook.wait_for(2, 0)} == {f"http://127.0.0.1:{port}"}
+        pages = hook.wait_for(2, 0)
+    assert {page["externalURL"] for page in pages} == {f"http://127.0.0.1:{port}"}
+    assert "/incidents/" not in json.dumps(pages)  # no alarm engine has stored it
+    assert pages[0]["commonAnnotations"]["description"].endswith(f"Console: http://127.0.0.1:{port}/")
 
 
 def test_each_failure_has_a_line_with_reason_and_remedy_and_the_status_is_1(tmp_path: Path) -> None:
