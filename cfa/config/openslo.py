@@ -9,8 +9,9 @@ Source: github.com/OpenSLO/OpenSLO, specification v1.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from difflib import get_close_matches
 
 from cfa.config.slow import SlowObjective, check_latency_limit
 from fivenines_core.io.encodings import FileError
@@ -20,6 +21,7 @@ from fivenines_core.io.yaml_tree import parse_documents
 
 TABLE_KEY = "fivenines/table"
 MEASURES_KEY = "fivenines/measures"
+_KEYS = (TABLE_KEY, MEASURES_KEY)
 PERIODS = ("30d", "4w2d", "720h", "43200m", "1M", "30 Day", "1 Month")
 """Accepted budget periods. Budgets are for 30 days, and a calendar month is treated as the same."""
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
@@ -51,6 +53,9 @@ def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     for slo in (document for kind, document in objects if kind == "SLO"):
         table, ratio, limit = _table_name(slo), *_parse_objective(slo, indicators)
+        if table is None and (limit is not None or None in ratios):  # rejected below, but this is the likely cause
+            for node, problem, remedy in _unknown_keys(slo):
+                raise node.error(problem, remedy)
         if table in (ratios if limit is None else slow):
             duplicate = "a default" if table is None else f"an objective of table {table}"
             raise slo.error(f"there is {duplicate} already", f"keep one, or annotate this one with {TABLE_KEY}")
@@ -66,6 +71,24 @@ def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
         raise objects[0][1].error("no kind: SLO in these files", "name the file that has the objectives as well")
     tables = {table: ratio for table, ratio in ratios.items() if table is not None}
     return OpenSloObjectives(default=ratios.get(None), tables=tables, slow=slow)
+
+
+def annotation_warnings(text: str, file: str) -> Iterator[str]:
+    """Yield a warning for each misspelt annotation in a file that :func:`parse_objectives` accepts."""
+    for slo in (document for document in _parse_documents(text, file) if _document_kind(document) == "SLO"):
+        effect = "" if _table_name(slo) else ", so this SLO is the default for all services and tables"
+        for node, problem, remedy in _unknown_keys(slo):
+            yield str(node.error(problem + effect, remedy))
+
+
+def _unknown_keys(slo: Node) -> Iterator[tuple[Node, str, str]]:
+    """Yield node, problem and remedy for each annotation or label that seems meant for fivenines, but is unknown."""
+    sections = (slo.get("metadata", section) for section in ("annotations", "labels"))
+    for key, node in (entry for section in sections if section for entry in section.mapping().items()):
+        close = get_close_matches(key.lower(), _KEYS, n=1, cutoff=0.85)
+        if key not in _KEYS and (close or key.lower().startswith("fivenines/")):
+            remedy = f"did you mean {close[0]}?" if close else f"write {' or '.join(_KEYS)}"
+            yield node, f"the unknown annotation {key} is ignored", remedy
 
 
 def _parse_documents(text: str, file: str) -> list[Node]:

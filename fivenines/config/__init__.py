@@ -17,6 +17,7 @@ from pydantic.json_schema import SkipJsonSchema
 
 from canary.kinds.registry import CanarySection
 from cfa.config import CfaConfig
+from cfa.config.openslo import annotation_warnings
 from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
@@ -202,7 +203,7 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     if errors := [*_service_errors(config), *_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     misfits = misfit_settings(source.tree, config.cfa, config.console.public_services)
-    config._origin = source.origin([*doubts(source.tree, config.cfa), *misfits])
+    config._origin = source.origin([*doubts(source.tree, config.cfa), *misfits, *_openslo_warnings(config)])
     config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
 
@@ -236,6 +237,11 @@ def _registered_locations(config: Config) -> tuple[str, ...] | None:
         return None
     except OSError as error:
         raise ConfigError(str(error)) from error
+
+
+def _openslo_warnings(config: Config) -> list[str]:
+    files = config.cfa.objectives.openslo
+    return [warning for file in files for warning in annotation_warnings(read_config_text(file), str(file))]
 
 
 def _location_warnings(config: Config) -> tuple[str, ...]:

@@ -8,6 +8,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.config.openslo import parse_objectives
 from cfa.config.slow import SlowObjective
+from fivenines.config import parse
 from fivenines_core.io.encodings import FileError
 
 SLO = """apiVersion: openslo/v1
@@ -37,6 +38,27 @@ DEFAULT = SLO.replace("    fivenines/table: orders\n", "    team: shop\n").repla
     "target: 0.99999", "targetPercent: 99.95"
 )
 SERVICE = "apiVersion: openslo/v1\nkind: Service\nmetadata: {name: shop}\nspec: {description: a shop}\n"
+
+
+@pytest.mark.parametrize(
+    ("key", "remedy"),
+    [
+        ("fivenines/tabel", "did you mean fivenines/table?"),
+        ("FiveNines.Table", "did you mean fivenines/table?"),
+        ("fivenines/measure", "did you mean fivenines/measures?"),
+        ("fivenines/service", "write fivenines/table or fivenines/measures"),
+    ],
+)
+def test_a_misspelt_annotation_is_a_warning(tmp_path: Path, key: str, remedy: str) -> None:
+    path, misspelt = tmp_path / "slo.yaml", SLO.replace("fivenines/table", key)
+    path.write_text(f"{misspelt}---\n{SLO}")
+    config = parse(json.dumps({"cfa": {"objectives": {"openslo": [str(path)]}}}), "fivenines.yaml")
+    assert config.cfa.objectives.default == 0.99999
+    (warning,) = config.origin.warnings
+    assert warning.startswith(f"{path}:6: ")
+    assert all(text in warning for text in (key, "is the default", remedy))
+    with pytest.raises(FileError, match=key):  # a second default was always an error
+        parse_objectives([("a.yaml", DEFAULT), ("b.yaml", misspelt)])
 
 
 def test_tables_and_the_default() -> None:
