@@ -53,6 +53,13 @@ def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fai
     assert rows(shop_fails, later=16)["carts"]["state"] == "unknown"
 
 
+def test_numbers_in_names_sort_by_value() -> None:
+    evaluator = Evaluator(CfaConfig(services=dict.fromkeys(("web-10", "web-2", "db", "web-1"), 2)))
+    for name in evaluator.config.services:
+        count(evaluator, 0, name, 1)
+    assert list(rows(evaluator)) == ["db", "web-1", "web-2", "web-10"]
+
+
 def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evaluator) -> None:
     catalogue = ServiceCatalogue(shop_fails.config.services)
     board = ServiceBoard(shop_fails, catalogue, [], shop_fails.at)

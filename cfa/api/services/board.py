@@ -14,6 +14,7 @@ counted so far; it stands in for the full budget where the rate is not known.
 """
 
 import fnmatch
+import re
 from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 from typing import Any
@@ -45,6 +46,7 @@ RECENT_SECONDS = 20
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
 RATE_STEP_SECONDS = 10
+_NUMBER = re.compile(r"[0-9]+")
 _INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
@@ -100,7 +102,7 @@ class ServiceBoard:
     def _sort_worst_first(self, is_listed: NDArray[np.bool_]) -> list[int]:
         earned = np.maximum(self._allowed_failure_ratio * self.counts[-1].sum(axis=1), 1e-12)
         budget_used = self.counts[-1, :, BAD] / np.where(self._budget_failures > 0, self._budget_failures, earned)
-        order = np.lexsort((np.array(self.names, str), -budget_used, -self.state))
+        order = np.lexsort((np.array([_natural_key(name) for name in self.names], str), -budget_used, -self.state))
         numbers: list[int] = order[is_listed[order]].tolist()
         return numbers
 
@@ -294,6 +296,11 @@ class ServiceBoard:
             "full_budget_remaining": left,
             "full_budget_gone_at": None if seconds is None else self.at + seconds,
         }
+
+
+def _natural_key(name: str) -> str:
+    """Return a sort key that puts ``web-2`` before ``web-10``."""
+    return _NUMBER.sub(lambda number: number[0].zfill(10), name)
 
 
 def state_within(incident: Incident, service: str) -> str:
