@@ -25,6 +25,8 @@ from fivenines.embedded.runtime import run
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.masking import without_secrets
 
+MAX_NAMED_SERVICES = 5
+
 
 def up(
     config: ConfigOption = None,
@@ -67,7 +69,9 @@ def up(
 
 
 def _print_welcome(config: Config, listen: ListenAddress | None = None) -> None:
-    typer.echo(f"\n  Watching  {' · '.join(config.services)}")
+    names = list(config.services)
+    more = f" and {len(names) - MAX_NAMED_SERVICES:,} more" if len(names) > MAX_NAMED_SERVICES else ""
+    typer.echo(f"\n  Watching  {' · '.join(names[:MAX_NAMED_SERVICES])}{more}")
     typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
     for line in (*_location_lines(config, listen), *welcome_lines(config)):
         typer.echo(line)

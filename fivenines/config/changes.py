@@ -5,6 +5,8 @@ from typing import Any
 
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config import Config
+from fivenines.config.shorthand import Watched
+from fivenines_core.io.yaml_node import Node
 
 RESTART_ONLY_KEYS = (
     "state_dir",
@@ -38,6 +40,24 @@ def changed_keys(old: Any, new: Any, key: str = "") -> list[str]:
         for name in old | new
         for changed_key in changed_keys(old.get(name), new.get(name), f"{prefix}{name}")
     ]
+
+
+def edited_keys(old: Config, new: Config, changed: list[str]) -> list[str]:
+    """Return the edits of the file that lie behind the ``changed`` settings, without what shorthand expands into."""
+    sections = {key.partition(".")[0] for key in changed}.union(Watched.model_fields)
+    before, after = _written_values(old.origin.tree), _written_values(new.origin.tree)
+    return [
+        key
+        for section in after | before
+        if changed and section in sections
+        for key in changed_keys(before.get(section) or {}, after.get(section) or {}, section)
+    ]
+
+
+def _written_values(node: Node) -> Any:
+    if isinstance(node.value, dict):
+        return {key: _written_values(child) for key, child in node.value.items()}
+    return [_written_values(child) for child in node.value] if isinstance(node.value, list) else node.value
 
 
 def keys_under(keys: list[str], parents: Collection[str]) -> list[str]:

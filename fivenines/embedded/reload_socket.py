@@ -36,7 +36,8 @@ class ReloadOutcome(msgspec.Struct, frozen=True):
     """The result of a reload in one process.
 
     ``changed`` lists the configuration keys that differ, and ``restarted`` the components that were restarted. If there
-    are ``problems``, the process has kept its old settings.
+    are ``problems``, the process has kept its old settings. ``edited`` lists the keys as the user wrote them, without
+    those that shorthand expands into; it is empty if the change came from elsewhere, such as an OpenSLO file.
     """
 
     process: str
@@ -45,11 +46,14 @@ class ReloadOutcome(msgspec.Struct, frozen=True):
     restarted: list[str] = []
     problems: list[str] = []
     warnings: list[str] = []
+    edited: list[str] = []
 
     def __str__(self) -> str:
         if self.problems:
             return "\n  ".join([f"{self.process}: reload refused; the old settings still run.", *self.problems])
-        applied = f"reloaded {', '.join(self.changed)}; restarted {', '.join(self.restarted) or 'nothing'}"
+        applied = (
+            f"reloaded {', '.join(self.edited or self.changed)}; restarted {', '.join(self.restarted) or 'nothing'}"
+        )
         summary = f"{self.process}: {applied if self.changed else 'nothing changed'}."
         return "\n  warning: ".join([summary, *self.warnings])
 

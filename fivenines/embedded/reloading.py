@@ -24,6 +24,7 @@ from fivenines.config.changes import (
     RESTART_ONLY_KEYS,
     changed_keys,
     comparable_settings,
+    edited_keys,
     keys_under,
     monitored_scopes,
     renamed_destination_problems,
@@ -217,13 +218,14 @@ class Reloader:
         if not apply:
             return ReloadOutcome(runner.name, os.getpid(), keys)
         warnings = [*new_config.origin.warnings, *await asyncio.to_thread(runner.warnings, new_config)]
+        edited = edited_keys(self.config, new_config, keys)
         try:
             restarted = await _restart_sections(runner, self.config, new_config, sections)
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config = new_config
-            return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings)
+            return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings, edited=edited)
         gc.collect()  # closes the files and locks of a partly constructed component
         await _restart_sections(runner, new_config, self.config, sections, rollback=True)
         raise ReloadRejected(reason)

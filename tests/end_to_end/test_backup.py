@@ -193,7 +193,7 @@ def test_a_scheduled_backup_recovers_from_a_failure_and_keeps_a_location_joined(
         until(lambda: centre.last_result_at("az1"))
         until(ticket_states)
         centre.configure(backup=str(backups), gateway={"listen": gateway})
-        assert "reloaded backup.to" in run(centre.folder, "config", "reload")
+        assert "reloaded backup;" in run(centre.folder, "config", "reload")
         until(lambda: ticket_states() == ["open", "closed"], 180)
         running.stop(signal.SIGKILL)
 

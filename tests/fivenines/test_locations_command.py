@@ -137,6 +137,17 @@ async def test_a_reload_changes_the_assignment_without_restarting_the_gateway(fi
         assert (await reloader._handle_request(runner, ReloadRequest())).restarted == ["gateway"]
 
 
+async def test_a_reload_lists_the_keys_that_were_edited(file):
+    runner, reloader = _RecordingRunner({"cfa", "canary"}), Reloader(load(file), file)
+    file.write_text(file.read_text().replace("cfa: {", "cfa: {objectives: {tables: {shop: 0.9}}, "))
+    append(file, "  blog: {url: 'http://blog.example/', objective: 99 %}\n")
+    outcome = await reloader._handle_request(runner, ReloadRequest())
+    assert "reloaded cfa.objectives, services.blog; restarted" in str(outcome)
+    assert {"services.blog", "canary.checks", "cfa.objectives.tables.blog"} <= set(outcome.changed)
+    append(file, "time_zone: UTC\n")
+    assert "nothing changed" in str(await reloader._handle_request(runner, ReloadRequest()))
+
+
 def test_a_reload_waits_for_nobody_without_other_locations(file):
     assert wait_for_rollout(file, None, {"up"}) is None
 
@@ -179,6 +190,12 @@ def test_up_says_if_joined_locations_have_no_port(capsys):
     assert "far cannot report" in capsys.readouterr().out
     _print_welcome(load(None), ListenAddress("::1", 9443))
     assert "join at https://[::1]:9443" in capsys.readouterr().out
+
+
+def test_up_names_a_few_services_and_counts_the_rest(file, capsys):
+    append(file, "".join(f"  s{number}: http://s{number}.example/\n" for number in range(1, 20)))
+    _print_welcome(load(None))
+    assert "Watching  shop · s1 · s2 · s3 · s4 and 15 more\n" in capsys.readouterr().out
 
 
 def test_canaries_that_match_the_other_machines_old_file_have_not_applied_the_change():
