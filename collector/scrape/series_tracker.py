@@ -192,7 +192,7 @@ def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], 
     did not have this series then. A process that is newly discovered or relabelled has no such series.
     """
     processes = {process_of(track.labels) for track in candidates.values()}
-    repeated_scrapes = progress.resumed | {
+    repeated_scrapes = {
         (process, sample[0])
         for track in tracks
         if (process := process_of(track.labels)) in processes
@@ -200,6 +200,8 @@ def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], 
     }
     for key, track in candidates.items():
         at, *values = track.samples[0]
-        if (process_of(track.labels), at) in repeated_scrapes:
+        scrape = (process_of(track.labels), at)
+        # Before an outage the histogram may not have been queried yet, so its absence then proves nothing.
+        if scrape in repeated_scrapes or (scrape in progress.resumed and not track.bounds):
             progress.increases.append(Increase(track, at, [int(value) for value in values]))
             progress.baselines[key] = progress.baselines[key]._replace(first_at=None)
