@@ -117,5 +117,7 @@ def _plan_internal(routes: Routes, region: str, event: IncidentEvent) -> list[No
 
 def _is_news(event: IncidentEvent) -> bool:
     """Return whether to notify of a change in a trouble. A condition has a start and an end; an event only happens."""
-    is_event = TroubleKind(event.incident.scope["trouble"]).is_event
-    return event.event in ("opened", "paged", "updated" if is_event else "closed")
+    kind = TroubleKind(event.incident.scope["trouble"])
+    if event.event == "updated":
+        return kind.notifies_each_report
+    return event.event in ("opened", "paged") or (event.event == "closed" and not kind.is_event)

@@ -81,7 +81,7 @@ WORDING = {
     TroubleKind.COUNTERS_UNREADABLE: Wording(
         "reading of request counters",
         "fivenines cannot read a service's request counters",
-        "Its requests are not counted. An outage could go unnoticed.",
+        "Its requests had by then not been counted for ten minutes. An outage could go unnoticed.",
         "check that the service runs; `fivenines config check --ask` shows why its counters cannot be read",
         "readable again",
     ),
@@ -104,13 +104,15 @@ def describe_trouble(situation: Situation) -> Description:
     """Describe a trouble. Each example names a component and holds its error."""
     incident = situation.incident
     kind = TroubleKind(incident.scope["trouble"])
-    wording, examples = WORDING[kind], incident.examples[:MAX_LISTED]
+    wording, examples = WORDING[kind], list(incident.examples)
+    if kind.notifies_each_report:
+        examples.sort(key=lambda example: -example.at)  # the latest report is the reason for this message
     when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
     return Description(
         subject=wording.subject,
         title=wording.title,
         lead=f"{when}. {wording.consequence}",
-        facts=tuple(Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples if e.detail),
+        facts=tuple(Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples[:MAX_LISTED] if e.detail),
         steps=(wording.remedy,),
         recovery=wording.recovery,
     )

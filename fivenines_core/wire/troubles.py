@@ -27,6 +27,11 @@ class TroubleKind(StrEnum):
         """True for something that happened once, rather than a condition that lasts until it is cleared."""
         return self in (TroubleKind.DATA_DAMAGED, TroubleKind.STATE_LOST)
 
+    @property
+    def notifies_each_report(self) -> bool:
+        """True if a further report is news although the ticket is open, as when another service is unwatched."""
+        return self.is_event or self is TroubleKind.COUNTERS_UNREADABLE
+
 
 @dataclass(frozen=True, slots=True)
 class Trouble:

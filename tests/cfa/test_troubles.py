@@ -80,6 +80,20 @@ def test_unreadable_counters_get_no_ticket_while_their_service_is_down(service, 
     assert site.wait(3) == ["TICKET"]
 
 
+def test_each_further_unreadable_service_is_announced_once():
+    site = Site()
+    for count, number in enumerate([*range(25), 0], 1):
+        site.board.clear(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"))
+        site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"), "timeout")
+        site.wait(3)
+        assert site.wait(60) == ["TICKET"] * count
+        assert site.messages[-1].facts[0].label == f"Service s{number}"
+    for report in site.board.reports():
+        site.board.clear(report.kind, report.component)
+    assert len(site.wait(60)) == 27
+    assert site.messages[-1].is_all_clear
+
+
 @pytest.mark.parametrize(("kind", "opened"), [(TroubleKind.COUNTERS_UNREADABLE, 0), (TroubleKind.CANNOT_STORE, 1)])
 async def test_one_collector_that_reads_a_service_is_enough(kind, opened):
     class Collector:

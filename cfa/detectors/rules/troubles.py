@@ -49,12 +49,13 @@ def evaluate(
         closed_at = max((incident.closed_at or 0.0 for incident in own), default=0.0)
         troubles = [trouble for trouble in current(reports, now) if trouble.kind is kind]
         incident = next((incident for incident in own if incident.state == "open"), None)
+        unexplained = [trouble for trouble in troubles if not _is_explained(trouble, known)]
         if incident is None:
-            if any(trouble.since > closed_at and not _is_explained(trouble, known) for trouble in troubles):
+            if any(trouble.since > closed_at for trouble in unexplained):
                 signal = AlarmSignal.PAGE if kind in PAGING else AlarmSignal.TICKET
-                events += open_incident(Detection(signal, kind.value, now, _details(troubles)))
+                events += open_incident(Detection(signal, kind.value, now, _details(unexplained)))
         elif troubles:
-            events += _update(incident, troubles, now)
+            events += _update(incident, unexplained, now)
         elif reason := _end_reason(kind, incident, reports, now, watched_since):
             events.append(close_incident(incident, now, reason))
     return events
@@ -73,7 +74,9 @@ def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
 def _update(incident: Incident, troubles: Sequence[Trouble], now: float) -> list[IncidentEvent]:
     """Add a further component, or a further event, to an open incident."""
     named = {example.endpoint: example.at for example in incident.examples}
-    if all(t.component in named and not (t.kind.is_event and t.since > named[t.component]) for t in troubles):
+    if all(
+        t.component in named and not (t.kind.notifies_each_report and t.since > named[t.component]) for t in troubles
+    ):
         return []
     details = _details(troubles)
     reporting = {trouble.component for trouble in troubles}
