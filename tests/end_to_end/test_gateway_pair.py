@@ -4,6 +4,7 @@ import json
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
+from urllib.request import urlopen
 
 import pytest
 import yaml
@@ -68,6 +69,11 @@ class Machine:
         command = [FIVENINES, *words, "--json"]
         return json.loads(subprocess.run(command, cwd=self.folder, stdout=subprocess.PIPE, check=False).stdout)
 
+    def has_copied(self):
+        """Return True once this machine's engine, as the standby, has copied the state of the other."""
+        with urlopen(f"{self.url('cfa')}/metrics", timeout=10) as response:
+            return b"\ncfa_follower_lag_seconds" in response.read()
+
     def states(self):
         """Return the state of each location."""
         return {row["name"]: row["state"] for row in self.run("locations")["locations"]}
@@ -99,6 +105,7 @@ def test_a_joined_canary_outlives_either_machine(tmp_path):
 
         first.start()
         until(lambda: first.states().get("later") == "waiting")
+        until(first.has_copied)
         second.crash()
         shop.status = 200
         until(lambda: any("shop" in incident["title"] for incident in told(hook, "resolve")))
