@@ -13,7 +13,7 @@ FORGET_SECONDS = 3600.0
 
 
 class _Losses(NamedTuple):
-    """When the first and the last lost probe since a check's latest result were reported."""
+    """The times at which the first and the last lost probe since a check's latest result were reported."""
 
     first: float
     last: float
