@@ -21,7 +21,7 @@ from canary.client.response import MalformedHttp
 from canary.client.trace import AttemptFailed
 from canary.config.names import is_address
 from canary.self_check.host_health import LAG_LIMIT_MS, EchoResult, HostHealth, SelfCheckResult
-from canary.self_check.stalls import LONG_SECONDS, StallLog
+from canary.self_check.stalls import LAG_TICK_SECONDS, LONG_SECONDS, StallLog
 from fivenines_core.io.open_files import file_limit
 from fivenines_core.wire.series import Health
 
@@ -32,7 +32,6 @@ RECHECK_SECONDS = 0.25
 EARLY_CHECK_GAP_SECONDS = 2.0
 ECHO_TIMEOUT_SECONDS = 0.5
 LOOKUP_TIMEOUT_SECONDS = 0.5
-LAG_TICK_SECONDS = 0.1
 
 
 def suspended_seconds() -> float:

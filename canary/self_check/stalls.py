@@ -11,7 +11,7 @@ NOTICED_SECONDS = 0.025
 """Shorter stalls are ordinary scheduling, and are not recorded."""
 LONG_SECONDS = 0.25
 """A stall of this length is left out of the latency of the probes in flight."""
-UNSEEN_SECONDS = 0.1
+LAG_TICK_SECONDS = 0.1
 """The loop is watched at this interval, so a stall may have begun this long before it was noticed."""
 STOOD_STILL_SECONDS = 5.0
 """After a stall of this length, the server has probably closed the connection, and any response is out of date."""
@@ -51,7 +51,7 @@ class StallLog:
 
     def lost_seconds(self, start: float, end: float, min_seconds: float = 0.0) -> float:
         """Return how much of ``[start, end]`` may lie in stalls of at least ``min_seconds``."""
-        return self._overlap(start, end, min_seconds, UNSEEN_SECONDS)
+        return self._overlap(start, end, min_seconds, LAG_TICK_SECONDS)
 
     def _overlap(self, start: float, end: float, min_seconds: float = 0.0, unseen: float = 0.0) -> float:
         lost = 0.0
