@@ -1,11 +1,12 @@
-"""Decide what each canary host probes and when, so that all probes are spread evenly over time (pure).
+"""Decide what each canary host probes and when, so that all probes are spread over time (pure).
 
 A *cell* is one recurring probe: a combination of endpoint, operation and connection type. Its *cadence* is the time
-between two of its probes by one host, and each such probe is a *tick*. For example, with 6 hosts and a cadence of 2 s,
-some host probes each cell every third of a second.
+between two of its probes by one host, and each such probe is a *tick*. Its *phase* is the ticks' offset in the cadence.
 
-Cells with the same cadence form a group. With C cells and H hosts, the cadence is cut into C·H time slots, one for each
-cell and host, so that
+A check's phase is a hash of its name and location, so that no other check or location can move it.
+
+The cells of tables are spread evenly. Those with the same cadence form a group. With C cells and H hosts, the cadence
+is cut into C·H time slots, one for each cell and host, so that
 
 * the region's H hosts probe one cell exactly cadence/H apart,
 * one host probes a group's C cells cadence/C apart (within gcd(C, H) slots),
@@ -30,13 +31,15 @@ from fivenines_core.wire.observation import Connection, OperationClass
 class Host:
     """One canary host. ``rank`` is its index among all hosts of the region, with zones alternating.
 
-    A host that has joined a centre knows no other hosts, and its checks change while it runs.
+    A host that has joined a centre knows no other hosts. ``offset`` is the fraction of a cadence by which its checks
+    follow those of its zone's first host.
     """
 
     name: str
     zone: str
     rank: int
     is_joined: bool = False
+    offset: float = 0.0
 
 
 BURST_SECONDS = 0.01
@@ -44,7 +47,10 @@ BURST_SECONDS = 0.01
 
 
 class Cell(msgspec.Struct, frozen=True, gc=False):
-    """One recurring probe. ``index`` is its position among a host's cells. For a check, ``endpoint`` is its name."""
+    """One recurring probe. ``index`` is its position among the cells of tables.
+
+    For a check, ``endpoint`` is its name and ``index`` is 0, so that its cell stays the same when other checks change.
+    """
 
     index: int
     endpoint: str
@@ -82,7 +88,10 @@ class ItemKind(StrEnum):
 def hosts(config: CanaryConfig) -> tuple[Host, ...]:
     """Return all hosts of the region, ordered by rank."""
     names = ((number, zone) for number in range(1, config.hosts_per_zone + 1) for zone in config.zones)
-    return tuple(Host(f"{zone}-canary-{number}", zone, rank) for rank, (number, zone) in enumerate(names))
+    return tuple(
+        Host(f"{zone}-canary-{number}", zone, rank, offset=(number - 1) / config.hosts_per_zone)
+        for rank, (number, zone) in enumerate(names)
+    )
 
 
 def cells(config: CanaryConfig) -> tuple[Cell, ...]:
@@ -94,8 +103,8 @@ def cells(config: CanaryConfig) -> tuple[Cell, ...]:
         for endpoint in config.endpoints
         if endpoint.operations is None or operation in endpoint.operations
     ]
-    named += [(check.name, OperationClass.CHECK, Connection(check.connection)) for check in config.checks]
-    return tuple(Cell(index, *names) for index, names in enumerate(named))
+    checks = (Cell(0, check.name, OperationClass.CHECK, Connection(check.connection)) for check in config.checks)
+    return (*(Cell(index, *names) for index, names in enumerate(named)), *checks)
 
 
 def groups(config: CanaryConfig) -> tuple[CadenceGroup, ...]:
@@ -139,22 +148,20 @@ def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
 
 
 def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, ...]:
-    """Return the phases of a group's cells on a host.
+    """Return the phases of a group's cells on a host. A joined host has no slots, and treats tables like checks."""
+    slotted = [cell for cell in group.cells if cell.operation is not OperationClass.CHECK and not host.is_joined]
+    spread = dict(zip(slotted, phases(len(slotted), host_count, host.rank), strict=True))
+    return tuple(
+        spread[cell] if cell in spread else _hashed_phase(cell, host, group.cadence_seconds) for cell in group.cells
+    )
 
-    A joined host derives each from the names alone, so that no cell's ticks move when others are added or removed.
-    Elsewhere they are spread evenly, but checks closer than ``BURST_SECONDS`` start together.
-    """
-    if not host.is_joined:
-        spread = phases(len(group.cells), host_count, host.rank)
-        if len(spread) * BURST_SECONDS <= group.cadence_seconds:
-            return spread
-        step = BURST_SECONDS / group.cadence_seconds
-        return tuple(
-            phase // step * step if cell.operation is OperationClass.CHECK else phase
-            for cell, phase in zip(group.cells, spread, strict=True)
-        )
-    names = (f"{host.name} {cell.endpoint} {cell.operation} {cell.connection}" for cell in group.cells)
-    return tuple(int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32 for name in names)
+
+def _hashed_phase(cell: Cell, host: Host, cadence_seconds: float) -> float:
+    """Return a phase that depends only on the cell's names and the host's place, in steps of ``BURST_SECONDS``."""
+    name = f"{host.zone} {cell.endpoint} {cell.operation} {cell.connection}"
+    phase = (int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32 + host.offset) % 1
+    step = BURST_SECONDS / cadence_seconds
+    return phase // step * step
 
 
 def key_index(tick: int, cell: int, rank: int, key_count: int) -> int:

@@ -1,8 +1,10 @@
 """Phases, keys and addresses of the cells."""
 
+from collections import Counter
 from fractions import Fraction
 from itertools import pairwise
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -21,6 +23,7 @@ from canary.schedule.plan import (
     item_prefix,
     key_index,
     peer,
+    phases_of,
     quick_cells,
     should_keep_searching,
     slots,
@@ -88,7 +91,7 @@ def test_cells_are_grouped_by_their_cadence_and_none_is_lost() -> None:
     config = CanaryConfig(endpoints=settings().endpoints, checks=(check,))
     plan = groups(config)
     assert [group.cadence_seconds for group in plan] == [2.0, 7.0, 20.0, 30.0]
-    assert sorted(cell.index for group in plan for cell in group.cells) == list(range(len(cells(config))))
+    assert Counter(cell for group in plan for cell in group.cells) == dict.fromkeys(cells(config), 1)
     assert {cell.operation for cell in plan[0].cells} == SINGLE_ITEM_OPERATIONS
     assert quick_cells(config) == 4 * 3 * 2
 
@@ -178,3 +181,41 @@ def test_a_long_sleep_is_reported_minute_by_minute() -> None:
     step = plan.step(3600.0)
     assert max(m.count for m in step.missed) <= 30
     assert sum(m.count for m in step.missed) + len(step.ticks) == 24 * 1800
+
+
+def check_phases(names, zones=("az1",), cadence=20.0):
+    """Each check's cell and phase on each host."""
+    checks = tuple(
+        HttpCheck(kind="http", name=name, url="http://shop.test/", cadence_seconds=cadence) for name in names
+    )
+    config = CanaryConfig(zones=zones, checks=checks)
+    (group,), everyone = groups(config), hosts(config)
+    return {
+        (host.name, cell): phase
+        for host in everyone
+        for cell, phase in zip(group.cells, phases_of(group, host, len(everyone)), strict=True)
+    }
+
+
+def test_other_checks_and_locations_change_neither_the_cell_nor_the_phase_of_a_check():
+    crowd = [f"other{number}" for number in range(3000)]
+    assert check_phases(["shop"]).items() <= check_phases([*crowd, "shop"], ("az0", "az1", "az2")).items()
+
+
+def test_checks_are_spread_over_the_cadence_and_the_hosts_of_a_zone_take_turns():
+    found = check_phases([f"shop{number}" for number in range(1000)], ("az1", "az2"))
+    first, second, elsewhere = (
+        [phase for (name, _), phase in found.items() if name == host]
+        for host in ("az1-canary-1", "az1-canary-2", "az2-canary-1")
+    )
+    assert [abs(a - b) for a, b in zip(first, second, strict=True)] == pytest.approx([0.5] * 1000, abs=0.001)
+    for fractions in (first, [(a - b) % 1 for a, b in zip(first, elsewhere, strict=True)]):
+        tenths = Counter(int(fraction * 10) for fraction in fractions)
+        assert all(70 < tenths[tenth] < 130 for tenth in range(10))
+
+
+def test_checks_do_not_move_the_probes_of_tables():
+    alone = CanaryConfig(endpoints=settings().endpoints)
+    beside = alone.model_copy(update={"checks": (HttpCheck(kind="http", name="shop", url="http://shop.test/"),)})
+    before, after = (phases_of(groups(config)[0], hosts(config)[1], 6) for config in (alone, beside))
+    assert after[:-1] == before
