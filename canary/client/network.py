@@ -17,7 +17,7 @@ class Network:
         self._host = host
         self.faults = faults
         """The active faults by id; almost always empty."""
-        self._paths = paths
+        self.paths = paths
         self._random = random.Random(f"{host.name}/{seed}")
         self._seeded_fault: Fault | None = None
         self._random_by_direction: dict[str, random.Random] = {}
@@ -62,7 +62,7 @@ class Network:
             await _hang()
 
     def _effect(self, address: str, *, outbound: bool) -> NetworkEffect:
-        router = self._paths.component_at(address)
+        router = self.paths.component_at(address)
         if router is None:
             return NO_EFFECT
         ends = (self._host, router) if outbound else (router, self._host)

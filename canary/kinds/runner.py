@@ -8,9 +8,12 @@ from canary.client.classify import SUCCESS, Verdict
 from canary.client.network import Network
 from canary.client.probe import HostTools, Probe
 from canary.client.resolver import Resolver
+from canary.client.tls import HTTP_ALPN, ssl_context
 from canary.client.trace import Trace
 from canary.config.checks import Check
+from canary.kinds.http import HttpCheck
 from canary.kinds.kind import Kind
+from canary.kinds.python import PythonCheck
 from canary.reporting.probe_errors import log_probe_error
 from canary.schedule.plan import Host
 
@@ -25,9 +28,11 @@ class CheckRunner:
         self._tools = HostTools(host.name, host.zone, network, resolver)
         kinds = cast("list[Kind]", list(checks))
         self._refreshed = [check for check in kinds if check.connection == "pooled"]
+        self._loaded: dict[str, object] = {}
         for check in kinds:
             try:
                 check.prepare()
+                self._loaded[check.name] = _loaded_from_files(check)
             except ValueError as error:
                 raise ValueError(f"the check {check.name}: {error}") from error
 
@@ -51,6 +56,10 @@ class CheckRunner:
         except Exception as error:  # noqa: BLE001 -- the check keeps what it has
             log_probe_error(check.name, error)
 
+    def is_current(self, check: Check) -> bool:
+        """Return False if a file has changed that this runner would not read again for the check of that name."""
+        return self._loaded[check.name] is _loaded_from_files(check)
+
     def forget(self, name: str) -> None:
         """Stop refreshing a check that was removed or replaced."""
         self._refreshed = [check for check in self._refreshed if check.name != name]
@@ -59,3 +68,12 @@ class CheckRunner:
         """Close pooled connections and sockets."""
         self._tools.close()
         self._tools.resolver.close()
+
+
+def _loaded_from_files(check: Check) -> object:
+    """Return a check's code, or the TLS context of its open connections. Other files are read again by each probe."""
+    if isinstance(check, PythonCheck):
+        return check.function
+    if isinstance(check, HttpCheck) and check.pooled and (check.ca_file or check.certificate_file):
+        return ssl_context(check, HTTP_ALPN)
+    return None
