@@ -18,6 +18,7 @@ from canary.client.network import Network
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.config.checks import Check
+from canary.kinds.journey import MAX_CLEANUP_SECONDS
 from canary.kinds.kind import Kind
 from canary.kinds.runner import CheckRunner
 from canary.open_loop import OpenLoop
@@ -61,7 +62,7 @@ class CheckWorker:
         """Fixed for the whole run, so that a check's ticks stay the same when other checks change."""
         self._unused_from: dict[CheckRunner, float] = {}
         """Each open runner, with the time at which the last probe of a replaced check ends at the latest."""
-        self._checks = self._prepare(config.checks)
+        self._checks = self._prepare(config, config.checks)
         self._retries = CheckRetries(config)
         self._slots: ProbeSlots[asyncio.Task[None]] = ProbeSlots(self._capacity())
         self._shortage = FileShortages()
@@ -86,31 +87,33 @@ class CheckWorker:
         """Run the checks of ``config`` from now on, and probe the new and changed ones at once.
 
         An unchanged check keeps its ticks, connections and retries. Probes in flight finish and are recorded.
+        Raises ``ValueError`` or ``OSError``, and changes nothing, if a new check cannot be prepared.
         """
-        old, self._config = self._config, config
+        old = self._config
         same_resolver = (old.resolver, old.domain_resolvers) == (config.resolver, config.domain_resolvers)
         kept = {
             check.name: running
             for check in config.checks
             if same_resolver and (running := self._checks.get(check.name))
             if running.check.model_dump(exclude={"locations"}) == check.model_dump(exclude={"locations"})
+            if running.runner.is_current(check)
         }
+        added = self._prepare(config, (check for check in config.checks if check.name not in kept))
         for name, (check, runner) in self._checks.items():
             if name not in kept:
                 runner.forget(name)
                 self._slots.forget(name)
-                ends_at = monotonic() + (check.deadline_seconds or old.deadline_seconds) + 1.0
+                ends_at = monotonic() + (check.deadline_seconds or old.deadline_seconds) + MAX_CLEANUP_SECONDS + 1.0
                 self._unused_from[runner] = max(self._unused_from[runner], ends_at)
-        added = self._prepare(check for check in config.checks if check.name not in kept)
-        self._checks = kept | added
+        self._config, self._checks = config, kept | added
         self._slots.capacity = self._capacity()
         previous, self._retries = self._retries, CheckRetries(config)
         if self._open_loop is None:
             return
         self._retries.continue_from(previous, kept)
         self._start_schedules(self._open_loop.hand_over())
-        self._known_checks().record_start(self._clock.wall())
-        self._retries.request_first_probes(added, monotonic())
+        may_probe = self._known_checks().record_start(self._clock.wall())  # not a writer that only has a new runner
+        self._retries.request_first_probes([name for name in may_probe if name in added], monotonic())
         self._retry_wakeup.set()
 
     def confirm(self, name: str, address: str | None) -> None:
@@ -123,8 +126,8 @@ class CheckWorker:
         for runner in self._unused_from:
             runner.close()
 
-    def _prepare(self, checks: Iterable[Check]) -> dict[str, _RunningCheck]:
-        config, new_checks = self._config, list(checks)
+    def _prepare(self, config: CanaryConfig, checks: Iterable[Check]) -> dict[str, _RunningCheck]:
+        new_checks = list(checks)
         runner = CheckRunner(new_checks, self._host, self._network, Resolver(config.resolver, config.domain_resolvers))
         self._unused_from[runner] = 0.0
         return {check.name: _RunningCheck(check, runner) for check in new_checks}

@@ -121,8 +121,9 @@ class CanaryHost:
 
     def apply(self, config: CanaryConfig, paths: PathMap) -> None:
         """Switch to the checks of ``config``, and send the report at once."""
+        self._checks.apply(config)  # first, because only this can fail
         self._recorder.apply(paths, config.inventory)
-        self._checks.apply(config)
+        self._network.paths = paths
         self.selfcheck.lag_limit_ms = _lag_limit_ms(config)
         counts = self.confirmer.counts
         self.confirmer = Confirmer(self.host.zone, cells(config), config.confirm_probes_per_minute)
