@@ -21,6 +21,7 @@ from canary.client.faults import Fault
 from canary.config import CanaryConfig
 from canary.host import Surroundings
 from canary.kinds.dynamodb.store import renewed_secret
+from canary.live_config import LiveConfig
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import build_report
@@ -49,41 +50,56 @@ class Ports:
 
 
 async def run(
-    config: CanaryConfig, zone: str, ready: asyncio.Event | None = None, *, ports: Ports | None = None
+    config: CanaryConfig | LiveConfig, zone: str, ready: asyncio.Event | None = None, *, ports: Ports | None = None
 ) -> None:
     """Run the hosts of ``zone`` until cancelled. Raises ``ValueError`` or ``OSError`` for unusable settings.
 
-    They get only the checks and endpoints of their zone, and idle if there are none. ``ready`` is set once the
-    partition keys to probe are known for every DynamoDB table, and a collector has acknowledged a batch of results
-    from every host.
+    They get only the checks and endpoints of their zone, and idle if there are none. They follow each change of a
+    :class:`LiveConfig` in place. ``ready`` is set once the partition keys to probe are known for every DynamoDB table,
+    and a collector has acknowledged a batch of results from every host.
     """
+    live = config if isinstance(config, LiveConfig) else LiveConfig(config)
+    ports, metrics = ports or Ports(), Metrics(CollectorRegistry())
+
+    def apply(changed: CanaryConfig) -> None:
+        nonlocal report
+        share = _share_of(changed, zone)
+        running.apply(share)
+        report = build_report(share, zone, VERSION)
+
+    loopback, loopback_port = await serve_loopback()
+    with contextlib.closing(loopback), live.followed_by(apply) as first:
+        config = _share_of(first, zone)
+        report = build_report(config, zone, VERSION)
+        surroundings = Surroundings(
+            all_hosts=hosts(config),
+            metrics=metrics,
+            report=lambda: report,
+            loopback_port=loopback_port,
+            build_transport=ports.build_transport,
+            confirmations=ports.confirmations,
+            faults=ports.faults,
+        )
+        with contextlib.closing(Zone(config, zone, surroundings)) as running:
+            names, listening = frozenset(host.host.name for host in running.hosts), asyncio.Event()
+            admin = AdminServer(ports.faults, names, metrics, config, running.not_ready_reason)
+            async with asyncio.TaskGroup() as group:
+                host, port = config.admin_host, config.admin_port(zone)
+                group.create_task(ports.serve(admin, host, port, listening.set))
+                await listening.wait()
+                logger.info("%s listens on %s:%d", zone, host, port)
+                group.create_task(running.run())
+                await running.wait_until_ready()
+                logger.info("%s is ready", zone)
+                if ready is not None:
+                    ready.set()
+
+
+def _share_of(config: CanaryConfig, zone: str) -> CanaryConfig:
+    """Return the settings with only the targets of ``zone``. Raises ``ValueError`` or ``OSError`` if they are unusable."""
     if zone not in config.zones:
         raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
     if not config.collectors and config.jetstream is None:
         raise ValueError("canary.collectors is empty: name at least one collector to report to")
     renewed_secret(config.secret_access_key_file, "secret_access_key_file")  # report a missing file even if unused
-    config = config.share_of(zone)
-    ports, metrics, report = ports or Ports(), Metrics(CollectorRegistry()), build_report(config, zone, VERSION)
-    loopback, loopback_port = await serve_loopback()
-    surroundings = Surroundings(
-        all_hosts=hosts(config),
-        metrics=metrics,
-        report=lambda: report,
-        loopback_port=loopback_port,
-        build_transport=ports.build_transport,
-        confirmations=ports.confirmations,
-        faults=ports.faults,
-    )
-    with contextlib.closing(loopback), contextlib.closing(Zone(config, zone, surroundings)) as running:
-        names = frozenset(host.host.name for host in running.hosts)
-        admin, listening = AdminServer(ports.faults, names, metrics, config, running.not_ready_reason), asyncio.Event()
-        async with asyncio.TaskGroup() as group:
-            host, port = config.admin_host, config.admin_port(zone)
-            group.create_task(ports.serve(admin, host, port, listening.set))
-            await listening.wait()
-            logger.info("%s listens on %s:%d", zone, host, port)
-            group.create_task(running.run())
-            await running.wait_until_ready()
-            logger.info("%s is ready", zone)
-            if ready is not None:
-                ready.set()
+    return config.share_of(zone)

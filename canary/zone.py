@@ -9,6 +9,7 @@ from functools import partial
 from canary.client.attempt import HttpClient
 from canary.client.clock import Clock
 from canary.client.path import PathMap
+from canary.client.tls import tls_context
 from canary.config import CanaryConfig
 from canary.config.tables import tables
 from canary.host import CanaryHost, Surroundings
@@ -61,14 +62,18 @@ class Zone:
                 self._table_workers = self._build_table_workers()
 
     def apply(self, config: CanaryConfig) -> None:
-        """Switch to other checks and tables. The probes of tables start anew only if their settings differ."""
-        if _table_settings(config) != _table_settings(self._config):
-            self._tables = self._build_tables(config)
-            self._tables_changed.set()
-        self._config, paths = config, PathMap(config)
-        self._metrics.retain({target.name for targets in (config.checks, config.endpoints) for target in targets})
+        """Switch to other checks and tables. The probes of tables start anew only if their settings differ.
+
+        Raises ``ValueError`` or ``OSError``, and changes nothing, if this machine lacks something that one needs.
+        """
+        is_same = _table_settings(config) == _table_settings(self._config)
+        probed_tables, paths = self._tables if is_same else self._build_tables(config), PathMap(config)
         for host in self.hosts:
             host.apply(config, paths)
+        self._config, self._tables = config, probed_tables
+        self._metrics.retain({target.name for targets in (config.checks, config.endpoints) for target in targets})
+        if not is_same:
+            self._tables_changed.set()
 
     def not_ready_reason(self) -> str | None:
         """Return the reason that the zone is not ready yet, or None if it is."""
@@ -94,6 +99,8 @@ class Zone:
 
     def _build_tables(self, config: CanaryConfig) -> tuple[ProbedTable, ...]:
         clock = Clock(utc_now=self._surroundings.utc_now)
+        if config.endpoints and config.ca_file:
+            tls_context(str(config.ca_file))  # fail now, not when the workers are replaced
         return tuple(build_probed_table(table, config, self._clients, clock) for table in tables(config))
 
     def _build_table_workers(self) -> list[TableWorker]:

@@ -1,10 +1,11 @@
-"""Run components as asyncio tasks of this process, so that a reload can restart them one by one (shell)."""
+"""Run components as asyncio tasks of this process, so that a reload can restart or update them one by one (shell)."""
 
 import asyncio
 import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable
 
+from canary.live_config import LiveConfig
 from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.embedded.component_specs import ComponentSpec
@@ -27,12 +28,15 @@ class ComponentTasks(ComponentRunner):
     def __init__(self, listen: ListenAddress | None = None) -> None:
         self.gateway = EmbeddedGateway(listen)
         self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._canaries: dict[str, LiveConfig] = {}
         self._group = asyncio.TaskGroup()
         self._distributed: Config | None = None
 
     @abstractmethod
-    async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
-        """Run one component until it is cancelled, setting ``ready`` once it is ready."""
+    async def run(
+        self, component: ComponentSpec, config: Config, ready: asyncio.Event, live: LiveConfig | None
+    ) -> None:
+        """Run one component until it is cancelled, setting ``ready`` once it is ready. A canary follows ``live``."""
 
     @contextlib.asynccontextmanager
     async def running(self, reloader: Reloader) -> AsyncIterator[None]:
@@ -54,10 +58,12 @@ class ComponentTasks(ComponentRunner):
         A timeout is not an error: the component may be held up by the very outage that it has to report.
         """
         ready, has_started = asyncio.Event(), False
+        if component.kind == "canary":
+            self._canaries[component.name] = LiveConfig(config.canary)
 
         def work() -> Awaitable[None]:
             if component.kind != "gateway":
-                return self.run(component, config, ready)
+                return self.run(component, config, ready, self._canaries.get(component.name))
             if not has_started:
                 self._distributed = config
             return self.gateway.run(self._distributed or config, ready)
@@ -76,6 +82,10 @@ class ComponentTasks(ComponentRunner):
     async def stop(self, component: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
         await self._cancel_and_wait(component.name)
+
+    async def update(self, canary: ComponentSpec, config: Config) -> None:
+        """Change the settings of a canary in place."""
+        await self._canaries[canary.name].change(config.canary)
 
     async def distribute(self, resolved: Config) -> None:
         """Hand the new assignments to the gateway, if it runs here."""

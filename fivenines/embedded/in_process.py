@@ -11,6 +11,7 @@ from pathlib import Path
 
 from prometheus_client import disable_created_metrics
 
+from canary.live_config import LiveConfig
 from collector.config.gateway import ListenAddress
 from fivenines.backup.schedule import BackupSchedule
 from fivenines.config import Config, with_renames
@@ -139,9 +140,11 @@ class _MonitoringComponents(ComponentTasks):
         used_folder.remember_renames(resolved)
         save(resolved.state_dir, given, resolved)
 
-    async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+    async def run(
+        self, component: ComponentSpec, config: Config, ready: asyncio.Event, live: LiveConfig | None
+    ) -> None:
         async def run_component(started: asyncio.Event) -> None:
-            await component_coroutine(component.kind, config, component.zone, started)
+            await component_coroutine(component.kind, config, component.zone, started, live)
 
         # Canaries get their own event loop. The alarm engine can block the shared loop with computation, and a canary
         # that is stalled like that marks its own results as untrusted.

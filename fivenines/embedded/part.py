@@ -6,28 +6,37 @@ SIGINT or SIGTERM, or until the supervisor exits. The command line uses the same
 
 import argparse
 import asyncio
+import os
 import sys
 from collections.abc import Awaitable
 from pathlib import Path
 
 from prometheus_client import CollectorRegistry, disable_created_metrics
 
+from canary.live_config import LiveConfig
 from fivenines.config import Config, ConfigError, load
+from fivenines.embedded.config_files import check_problems
+from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
-from fivenines.embedded.resolved import saved_variables
+from fivenines.embedded.resolved import RESOLVED, saved_variables
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
 from fivenines_core.io.process_metrics import PROCESS
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
 """A file of this name exists in ``state_dir`` as long as the supervisor's latest reload was rejected."""
+PARTS_FOLDER = "parts"
+"""The folder in ``state_dir`` for the canaries' reload sockets, which only the supervisor uses."""
 
 
 def component_coroutine(
-    kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None
+    kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None, live: LiveConfig | None = None
 ) -> Awaitable[None]:
-    """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs."""
+    """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs.
+
+    A canary takes its settings from ``live``, if that is given.
+    """
     zone_name = zone or ""
     match kind:
         case "zone":
@@ -41,7 +50,7 @@ def component_coroutine(
         case "canary":
             from canary.process import run as run_canary  # noqa: PLC0415
 
-            return run_canary(config.canary, zone_name, ready)
+            return run_canary(live or config.canary, zone_name, ready)
         case "collector":
             from collector.process import run as run_collector  # noqa: PLC0415
 
@@ -63,12 +72,36 @@ def component_coroutine(
     raise ValueError(f"no part '{kind}'; there is: {', '.join(KINDS)}")
 
 
+async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, state_dir: Path, name: str) -> None:
+    """Run a canary, and apply the resolved configuration in place whenever the supervisor asks."""
+
+    def load_prepared() -> Config:
+        saved_variables(state_dir)
+        config = load(state_dir / RESOLVED)
+        if problem := next(check_problems(config), None):  # preparing blocks, so it must not be left to the canary
+            raise ValueError(problem)
+        return config
+
+    async def update(_: ReloadRequest) -> ReloadOutcome:
+        try:
+            await live.change((await asyncio.to_thread(load_prepared)).canary)
+        except (ConfigError, OSError, ValueError) as error:
+            return ReloadOutcome(name, os.getpid(), problems=str(error).splitlines())
+        return ReloadOutcome(name, os.getpid())
+
+    async with serve_reload_socket(state_dir / PARTS_FOLDER, name, update):
+        await canary
+
+
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:
     """Run a component in this process until it is stopped."""
 
     def make_coroutine() -> Awaitable[None]:
-        coroutine = component_coroutine(kind, config, zone)
+        live = LiveConfig(config.canary)
+        coroutine = component_coroutine(kind, config, zone, live=live)
         tune_gc()
+        if kind == "canary":
+            return _updated_by_supervisor(coroutine, live, config.state_dir, f"canary-{zone}")
         return coroutine
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics

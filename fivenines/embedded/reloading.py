@@ -1,9 +1,9 @@
 """Apply a changed configuration file to running components, completely or not at all (shell).
 
 The components are the canaries, the collector, the alarm engine (section ``cfa``) and so on. A reload validates the
-file, restarts the components whose settings changed, and rolls back if one fails to start. Components keep their state
-on disk, so a restart loses no result and repeats no page. Locations that are added or removed are applied in the same
-way, but without reading the file, which may be half edited.
+file, changes the canaries in place, restarts the other components whose settings changed, and rolls back if any of that
+fails. Components keep their state on disk, so a restart loses no result and repeats no page. Locations that are added
+or removed are applied in the same way, but without reading the file, which may be half edited.
 """
 
 import asyncio
@@ -18,6 +18,7 @@ from pathlib import Path
 
 from prometheus_client import Gauge
 
+from canary.live_config import needs_restart
 from collector.gateway.folder import CachedRegistry
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
 from fivenines.config.changes import (
@@ -60,7 +61,7 @@ def last_reload_gauge() -> Gauge:
 
 
 class ComponentRunner(ABC):
-    """Base class through which a :class:`Reloader` starts and stops components.
+    """Base class through which a :class:`Reloader` starts, stops and updates components.
 
     ``name`` identifies this process in reload results. ``fixed`` lists the configuration keys that a reload cannot
     change, and ``followed`` those that take effect without a restart.
@@ -85,6 +86,10 @@ class ComponentRunner(ABC):
     @abstractmethod
     async def stop(self, component: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
+
+    @abstractmethod
+    async def update(self, canary: ComponentSpec, config: Config, /) -> None:
+        """Change the settings of a canary in place; raise whatever prevents that."""
 
     def problems(self, old: Config, new: Config) -> list[str]:  # noqa: ARG002 -- for subclasses
         """Return this runner's own reasons to reject the change from ``old`` to ``new``."""
@@ -220,20 +225,20 @@ class Reloader:
         warnings = [*new_config.origin.warnings, *await asyncio.to_thread(runner.warnings, new_config)]
         edited = edited_keys(self.config, new_config, keys)
         try:
-            restarted = await _restart_sections(runner, self.config, new_config, sections)
+            restarted = await _apply_sections(runner, self.config, new_config, sections)
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config = new_config
             return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings, edited=edited)
         gc.collect()  # closes the files and locks of a partly constructed component
-        await _restart_sections(runner, new_config, self.config, sections, rollback=True)
+        await _apply_sections(runner, new_config, self.config, sections, rollback=True)
         raise ReloadRejected(reason)
 
     def _load_and_validate(
         self, runner: ComponentRunner, load: Callable[[], Config] | None = None
     ) -> tuple[Config, list[str], set[str]]:
-        """Return the new configuration (by default the file's), the relevant changed keys, and the sections to restart."""
+        """Return the new configuration (by default the file's), the relevant changed keys, and the changed sections."""
         new_config = (load or self._load_file)()
         old, new = runner.resolve(self.config), runner.resolve(new_config)
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
@@ -274,20 +279,27 @@ def _storage_problems(sections: set[str]) -> list[str]:
     ]
 
 
-async def _restart_sections(
+async def _apply_sections(
     runner: ComponentRunner, old: Config, new: Config, sections: set[str], *, rollback: bool = False
 ) -> list[str]:
-    """Stop the components of ``sections``, start them with the configuration ``new``, and return their names."""
+    """Make the components of ``sections`` use the configuration ``new``, and return the names of those restarted."""
     resolved = await asyncio.to_thread(runner.resolve, new)  # slow with many checks, and results must keep arriving
     with contextlib.suppress(*([OSError] if rollback else [])):  # a full disk may be the reason for the rollback
         runner.save(new, resolved)
-    starting = [component for component in runner.components(resolved) if component.section in sections]
-    stopping = [component for component in runner.components(runner.resolve(old)) if component.section in sections]
+    previous = await asyncio.to_thread(runner.resolve, old)
+    before = [component for component in runner.components(previous) if component.section in sections]
+    after = [component for component in runner.components(resolved) if component.section in sections]
+    in_place = not needs_restart(previous.canary, resolved.canary)
+    updating = [component for component in after if in_place and component.kind == "canary" and component in before]
+    starting = [component for component in after if component not in updating]
+    stopping = [component for component in before if component not in updating]
     for component in reversed([*starting, *stopping]):
         await runner.stop(component)
     for component in (component for component in starting if component.wave == 0):
         await runner.start(component, resolved)
-    await runner.distribute(resolved)  # before the canaries here, whose start may wait for a target that is down
+    for component in updating:  # only now, so that no check is sent for a change that the engine then refuses
+        await runner.update(component, resolved)
+    await runner.distribute(resolved)  # before canaries start here, which may wait for a target that is down
     for component in (component for component in starting if component.wave > 0):
         await runner.start(component, resolved)
     return [component.name for component in starting]

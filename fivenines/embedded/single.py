@@ -4,6 +4,7 @@ import asyncio
 
 from prometheus_client import disable_created_metrics
 
+from canary.live_config import LiveConfig
 from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
@@ -40,10 +41,12 @@ class _SingleComponent(ComponentTasks):
             ),
         )
 
-    async def run(self, component: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+    async def run(
+        self, component: ComponentSpec, config: Config, ready: asyncio.Event, live: LiveConfig | None
+    ) -> None:
         if self._region is not None:
             config = config.model_copy(update={"cluster": config.cluster.in_region(self._region)})
-        coroutine = component_coroutine(component.kind, config, component.zone, ready)
+        coroutine = component_coroutine(component.kind, config, component.zone, ready, live)
         tune_gc()
         await coroutine
 

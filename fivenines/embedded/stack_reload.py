@@ -1,4 +1,4 @@
-"""Apply a configuration reload to the demo, by restarting the child processes whose settings changed (shell).
+"""Apply a configuration reload to the demo, by updating or restarting the child processes whose settings changed (shell).
 
 Each region of the demo is one "stack": the bundled store and its monitoring, run by a supervisor.
 """
@@ -11,7 +11,8 @@ from fivenines.config import Config
 from fivenines.config.changes import RESTART_ONLY_KEYS
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.component_specs import ComponentSpec, stack_components
-from fivenines.embedded.part import RELOAD_REJECTED_FILE
+from fivenines.embedded.part import PARTS_FOLDER, RELOAD_REJECTED_FILE
+from fivenines.embedded.reload_socket import ReloadRequest, find_reload_sockets, send_reload_request
 from fivenines.embedded.reloading import ComponentRunner, Reloader, ReloadRejected
 from fivenines.embedded.resolved import save
 from fivenines.embedded.stack import READY_TIMEOUT_SECONDS, Progress, Stack, running_regions, with_default_hooks
@@ -78,6 +79,24 @@ class _SupervisedComponents(ComponentRunner):
                     if candidate.name == component.name
                 ),
             )
+
+    async def update(self, canary: ComponentSpec, _config: Config) -> None:
+        for stack in self._monitored_stacks:
+            await _update(stack, canary.name)
+
+
+async def _update(stack: Stack, name: str) -> None:
+    """Make a canary's process apply the saved configuration. One that does not respond is restarted instead."""
+    child = stack.supervisor.children[name]
+    if child.process is not None and await http_status(child.spec.ready_url) is not None:
+        for path in find_reload_sockets(stack.config.state_dir / PARTS_FOLDER, child.process.pid):
+            with contextlib.suppress(OSError):
+                if outcome := await asyncio.to_thread(send_reload_request, path, ReloadRequest()):
+                    if outcome.problems:
+                        raise ReloadRejected("\n".join(outcome.problems))
+                    return
+    await stack.supervisor.shut_down(name, HOLDER)
+    await _start(stack, child.spec)
 
 
 def _resolve_for_stack(config: Config, stack: Stack) -> Config:

@@ -149,7 +149,7 @@ def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: li
 
 @pytest.mark.slow
 def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path) -> None:
-    """Meanwhile every part restarts, and a new destination gets the page of a new service."""
+    """Meanwhile collector and engine restart, and a new destination gets the page of a new service."""
     with site() as shop, site() as blog, site() as wiki, site() as hook, site() as new_hook:
         first = {"shop": shop.url(), "wiki": wiki.url()}
         setup = Setup(tmp_path, services=first, notify=[{"webhook": hook.url()}])
@@ -160,7 +160,7 @@ def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path
             setup.settings["notify"].append({"webhook": new_hook.url()})
             more = first | {"blog": {"checks": blog.url(), "objective": "99.9 %", "slow": "2000 ms"}}
             taken = setup.reload(0, services=more, collector={"connections_max": 99})
-            assert taken["restarted"] == ["collector", "cfa", "canary-local"]
+            assert taken["restarted"] == ["collector", "cfa"]
             assert failures(setup, "shop") >= before
             until(lambda: blog.asked >= 4 and failures(setup, "shop") > before)
             between = failures(setup, "shop")

@@ -91,7 +91,7 @@ async def test_a_reload_sees_changed_and_new_files(files):
     files("include: d/*.yaml", d_a="services: {a: 'tcp://a:2'}", d_b="services: {b: {url: 'tcp://b:1', within: 500}}")
     runner = _RecordingRunner({"canary"})
     outcome = await reloader._handle_request(runner, ReloadRequest())
-    assert [check.target for check in runner.started["canary"].canary.checks] == ["a:2", "b:1"]
+    assert [check.target for check in runner.updated["canary"].canary.checks] == ["a:2", "b:1"]
     assert "warning: etc/d/b.yaml:1: services.b.within" in str(outcome)
 
 

@@ -111,11 +111,12 @@ def test_a_cycle_is_shown_in_the_order_of_its_dependencies() -> None:
 
 
 class _RecordingRunner(ComponentRunner):
-    """Records the configuration with which each kind of component is started."""
+    """Records the configuration with which each kind of component is started or updated."""
 
     def __init__(self, kinds: set[str]) -> None:
         self.kinds = kinds
         self.started: dict[str, Config] = {}
+        self.updated: dict[str, Config] = {}
 
     def resolve(self, config: Config) -> Config:
         return config
@@ -129,16 +130,22 @@ class _RecordingRunner(ComponentRunner):
     async def stop(self, component: ComponentSpec) -> None:
         self.started.pop(component.kind, None)
 
+    async def update(self, canary: ComponentSpec, config: Config, /) -> None:
+        self.updated[canary.kind] = config
+
 
 @pytest.mark.parametrize("kinds", [{"canary"}, {"cfa"}, {"collector"}, {"canary", "cfa", "collector"}])
-async def test_a_reload_of_an_alert_setting_restarts_canary_and_engine(tmp_path: Path, kinds: set[str]) -> None:
+async def test_a_reload_of_an_alert_setting_updates_the_canary_and_restarts_the_engine(
+    tmp_path: Path, kinds: set[str]
+) -> None:
     path, runner = tmp_path / "my.yaml", _RecordingRunner(kinds)
     path.write_text("services: {shop: 'http://shop.example/'}\n")
     reloader = Reloader(load(path), path)
     path.write_text(path.read_text() + "defaults: {page_after: 1m}\n")
     await reloader._handle_request(runner, ReloadRequest())
-    assert runner.started.keys() == kinds - {"collector"}
-    assert all(config.canary.inventory.services["shop"].page_after_seconds == 60 for config in runner.started.values())
+    assert (runner.started.keys(), runner.updated.keys()) == (kinds & {"cfa"}, kinds & {"canary"})
+    for config in (runner.started | runner.updated).values():
+        assert config.canary.inventory.services["shop"].page_after_seconds == 60
 
 
 DESCRIBED = """\

@@ -1,0 +1,66 @@
+"""Hand new settings to a running canary, which may have its own thread and event loop (shell)."""
+
+import asyncio
+import contextlib
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+
+from canary.config import CanaryConfig
+
+Apply = Callable[[CanaryConfig], None]
+
+STARTUP_SETTINGS = {
+    *("zones", "hosts_per_zone", "spool"),
+    *("collectors", "collector_token_file", "collector_tls", "jetstream"),
+    *("admin_host", "admin_ports", "peers", "admin_token_file", "read_token_file"),
+}
+"""The settings of a canary's hosts, of their links to the collectors, and of the admin servers."""
+
+
+def needs_restart(old: CanaryConfig, new: CanaryConfig) -> bool:
+    """Return True if a canary that runs with ``old`` cannot change to ``new`` in place."""
+    toggles_confirmations = bool(old.confirm_probes_per_minute) != bool(new.confirm_probes_per_minute)
+    return toggles_confirmations or any(getattr(old, name) != getattr(new, name) for name in STARTUP_SETTINGS)
+
+
+class LiveConfig:
+    """The current settings of one canary. They outlast its runs, so that it starts with the latest after a failure."""
+
+    def __init__(self, config: CanaryConfig) -> None:
+        self.current = config
+        self._lock = threading.Lock()
+        self._follower: tuple[asyncio.AbstractEventLoop, Apply] | None = None
+
+    @contextlib.contextmanager
+    def followed_by(self, apply: Apply) -> Iterator[CanaryConfig]:
+        """Yield the current settings, and call ``apply`` on this event loop for each change during the block."""
+        with self._lock:
+            self._follower, config = (asyncio.get_running_loop(), apply), self.current
+        try:
+            yield config
+        finally:
+            with self._lock:
+                self._follower = None
+
+    async def change(self, config: CanaryConfig) -> None:
+        """Wait until the canary uses ``config``. If it cannot, raise its error and keep the old settings."""
+        applied = Future[None]()
+        with self._lock:
+            if self._follower is None:
+                self.current = config
+                return
+            self._follower[0].call_soon_threadsafe(self._apply, config, applied)
+        await asyncio.wrap_future(applied)
+
+    def _apply(self, config: CanaryConfig, applied: Future[None]) -> None:
+        if not applied.set_running_or_notify_cancel():
+            return
+        try:
+            if self._follower is not None:
+                self._follower[1](config)
+        except Exception as error:  # noqa: BLE001 -- raised in change()
+            applied.set_exception(error)
+        else:
+            self.current = config
+            applied.set_result(None)
