@@ -30,9 +30,7 @@ from canary.reporting.reporter import Reporter
 from canary.reporting.transport_setup import ResultTransport, Secret, build_result_transport, confirmation_sources
 from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
 from canary.schedule.plan import Host, cells
-from canary.self_check.host_health import LAG_LIMIT_MS
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
-from canary.self_check.stalls import STOOD_STILL_SECONDS
 from canary.worker import TableWorker
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.wire.canary_report import CanaryReport
@@ -88,7 +86,7 @@ class CanaryHost:
             on_change=self.reporter.flush_now,
             peers=config.peers,
         )
-        self.selfcheck.lag_limit_ms = _lag_limit_ms(config)
+        self.selfcheck.has_tables = bool(config.endpoints)
         self._recorder = Recorder(
             host,
             clock=clock,
@@ -103,7 +101,15 @@ class CanaryHost:
         self.confirmer = Confirmer(host.zone, cells(config), config.confirm_probes_per_minute)
         self._confirmation_sources = surroundings.confirmations(config, token)
         host_count = len(surroundings.all_hosts)
-        self._checks = CheckWorker(config, host, host_count, network=network, clock=clock, recorder=self._recorder)
+        self._checks = CheckWorker(
+            config,
+            host,
+            host_count,
+            network=network,
+            clock=clock,
+            recorder=self._recorder,
+            stood_still=ticker.stood_still,
+        )
         self.tables: TableWorker | None = None
 
     async def run(self) -> None:
@@ -124,7 +130,7 @@ class CanaryHost:
         self._checks.apply(config)  # first, because only this can fail
         self._recorder.apply(paths, config.inventory)
         self._network.paths = paths
-        self.selfcheck.lag_limit_ms = _lag_limit_ms(config)
+        self.selfcheck.has_tables = bool(config.endpoints)
         counts = self.confirmer.counts
         self.confirmer = Confirmer(self.host.zone, cells(config), config.confirm_probes_per_minute)
         self.confirmer.counts = counts
@@ -186,8 +192,3 @@ class CanaryHost:
 
 def _new_boot_id() -> str:
     return f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"
-
-
-def _lag_limit_ms(config: CanaryConfig) -> float:
-    """Return the stall after which all of a host's results are ignored for a while. Checks are too rare to spare any."""
-    return LAG_LIMIT_MS if config.endpoints else STOOD_STILL_SECONDS * 1000

@@ -18,7 +18,8 @@ from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import MIN_FLUSH_GAP_SECONDS
 from canary.schedule.check_retries import CheckRetries
 from canary.schedule.extra_probes import Confirmer
-from canary.schedule.plan import Cell, Host, cells, groups, hosts, phases
+from canary.schedule.plan import Cell, Host, cells, groups, hosts, phases_of
+from canary.schedule.retry_policy import Trigger
 from canary.schedule.schedule import Schedule
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
@@ -60,7 +61,7 @@ def _plan_checks(config: CanaryConfig, host: Host) -> dict[int, _Check]:
     """Return the host's checks by service number."""
     settings, checks = {check.name: check for check in config.checks}, {}
     for group in groups(config):
-        for cell, phase in zip(group.cells, phases(len(group.cells), len(hosts(config)), host.rank), strict=True):
+        for cell, phase in zip(group.cells, phases_of(group, host, len(hosts(config))), strict=True):
             check = settings[cell.endpoint]
             service = service_number(check.service or check.name)
             planned, extra = (
@@ -118,7 +119,7 @@ class Canary:
         )
         for service in self._checks:
             self._schedule(service)
-        self._retries.request_first_probes(self._service_of, now)
+        self._retries.request_soon(self._service_of, Trigger.NEW_CHECK, now)
         self._plan_retries()
 
     def stop(self) -> None:
@@ -164,7 +165,7 @@ class Canary:
             self._call_at(math.floor(now - self._report_offset) + self._report_offset + 1.0, self._report_every_second)
 
     def _run_planned(self, service: int, schedule: Schedule) -> None:
-        if self._is_quiet(service) and self._checks[service].cell.endpoint in self._retries.idle_checks():
+        if self._is_quiet(service) and self._retries.is_idle(self._checks[service].cell.endpoint):
             self._quiet_since[service] = self._clock.now
             return
         for _ in schedule.step(self._clock.now).ticks:

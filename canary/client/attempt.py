@@ -63,14 +63,19 @@ class HttpClient:
     """Makes the HTTP attempts of one canary host."""
 
     def __init__(
-        self, resolver: Resolver, network: Network, pool: ConnectionPool, tls: Callable[[], ssl.SSLContext] | None
+        self,
+        resolver: Resolver,
+        network: Network,
+        pool: ConnectionPool,
+        tls: Callable[[], ssl.SSLContext] | None,
+        deadlines: Deadlines | None = None,
     ) -> None:
         """Create a client. ``tls`` supplies the context for requests without settings; None disables their TLS."""
         self._dialer = Dialer(resolver, network)
         self._network = network
         self._pool = pool
         self._tls = tls
-        self._deadlines = Deadlines()
+        self._deadlines = deadlines or Deadlines()
         self._resources = ClientResources(network, pool, self._deadlines)
 
     async def attempt(self, request: AttemptRequest) -> Trace:

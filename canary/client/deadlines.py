@@ -14,9 +14,11 @@ from time import monotonic
 class DeadlineGuard:
     """One attempt's deadline. Call :meth:`end` when the attempt is over, whatever its outcome."""
 
-    __slots__ = ("cancel", "fired")
+    __slots__ = ("cancel", "fired", "stood_still")
 
-    def __init__(self, cancel: Callable[[], object] | None) -> None:
+    def __init__(self, cancel: Callable[[], object] | None, stood_still: float = 0.0) -> None:
+        self.stood_still = stood_still
+        """The time of the loop's stalls so far that the deadline already allows for."""
         self.cancel = cancel
         """The callback that cancels the attempt; None once it is over."""
         self.fired = False
@@ -39,9 +41,13 @@ class DeadlineGuard:
 
 
 class Deadlines:
-    """All deadlines of one event loop, in monotonic seconds."""
+    """All deadlines of one event loop, in monotonic seconds.
 
-    def __init__(self) -> None:
+    ``stood_still`` returns the time of all stalls of the loop so far. Each deadline is extended by those that it spans.
+    """
+
+    def __init__(self, stood_still: Callable[[], float] = float) -> None:
+        self._stood_still = stood_still
         self._heap: list[tuple[float, int, DeadlineGuard]] = []
         self._sequence = 0
         self._timer: asyncio.TimerHandle | None = None
@@ -54,7 +60,7 @@ class Deadlines:
 
     def call(self, deadline: float, cancel: Callable[[], object] | None) -> DeadlineGuard:
         """Call ``cancel`` at ``deadline``, unless the returned guard is ended first."""
-        guard, heap = DeadlineGuard(cancel), self._heap
+        guard, heap = DeadlineGuard(cancel, self._stood_still()), self._heap
         self._sequence += 1
         if heap and heap[0][2].cancel is None:
             heapq.heapreplace(heap, (deadline, self._sequence, guard))
@@ -76,8 +82,13 @@ class Deadlines:
     def _fire_due(self) -> None:
         """Cancel overdue attempts and discard finished ones."""
         self._timer = None
-        heap, now = self._heap, monotonic()
+        heap, now, stood_still = self._heap, monotonic(), self._stood_still()
         while heap and (heap[0][0] <= now or heap[0][2].cancel is None):
-            heapq.heappop(heap)[2].fire()
+            deadline, sequence, guard = heapq.heappop(heap)
+            if guard.cancel is not None and stood_still > guard.stood_still:
+                heapq.heappush(heap, (deadline + stood_still - guard.stood_still, sequence, guard))
+                guard.stood_still = stood_still
+            else:
+                guard.fire()
         if heap:
             self._set(heap[0][0])

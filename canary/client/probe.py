@@ -5,13 +5,13 @@ import contextlib
 import socket
 import ssl
 from collections.abc import AsyncIterator, Callable, Hashable
-from dataclasses import dataclass, field
 from functools import lru_cache
 from time import monotonic, time
 from typing import Any, Protocol, TypeVar
 
 from canary.client.attempt import HttpClient
 from canary.client.connection import open_stream
+from canary.client.deadlines import Deadlines
 from canary.client.dialer import Dialer, choose_address, proxy_of
 from canary.client.expiry import read_chain, record_expiry
 from canary.client.network import Network
@@ -37,13 +37,19 @@ T = TypeVar("T", bound=Closeable)
 
 
 class HostTools:
-    """The clients and resources that the checks of one canary host share. ``host`` is its name and ``zone`` its location."""
+    """The clients and resources that the checks of one canary host share.
 
-    def __init__(self, host: str, zone: str, network: Network, resolver: Resolver) -> None:
+    ``host`` is its name and ``zone`` its location. ``stood_still`` returns the time of all its stalls so far.
+    """
+
+    def __init__(
+        self, host: str, zone: str, network: Network, resolver: Resolver, stood_still: Callable[[], float] = float
+    ) -> None:
         self.host, self.zone, self.network, self.resolver = host, zone, network, resolver
+        self.stood_still, self.deadlines = stood_still, Deadlines(stood_still)
         self.dialer = Dialer(resolver, network)
         self._pool = ConnectionPool()
-        self.http = HttpClient(resolver, network, self._pool, None)
+        self.http = HttpClient(resolver, network, self._pool, None, self.deadlines)
         self._resources: dict[Hashable, Any] = {}
 
     def resource(self, key: Hashable, create: Callable[[], T]) -> T:
@@ -65,18 +71,32 @@ def _endpoint(name: str, target: tuple[str, int], addresses: tuple[str, ...]) ->
     return EndpointConfig(name=name, host=target[0], port=target[1], addresses=addresses)
 
 
-@dataclass(slots=True)
 class Probe:
     """One attempt, which must end by the monotonic ``deadline``.
 
     ``turn`` selects the target's address in rotation, unless ``address`` (``IP:port``) names one.
     """
 
-    tools: HostTools
-    turn: int
-    deadline: float
-    address: str | None = None
-    trace: Trace = field(default_factory=Trace)
+    __slots__ = ("_running_deadline", "address", "tools", "trace", "turn")
+
+    def __init__(self, tools: HostTools, turn: int, deadline: float, address: str | None = None) -> None:
+        self.tools, self.turn, self.address, self.trace = tools, turn, address, Trace()
+        self._running_deadline = deadline - tools.stood_still()
+
+    @property
+    def deadline(self) -> float:
+        """The deadline, extended by the time for which the canary has stood still since the probe began."""
+        return self._running_deadline + self.tools.stood_still()
+
+    @contextlib.asynccontextmanager
+    async def time_limit(self) -> AsyncIterator[None]:
+        """Cancel the block at the deadline, however far that moves, and raise ``TimeoutError``."""
+        async with asyncio.timeout(None) as timeout:
+            guard = self.tools.deadlines.call(self.deadline, lambda: timeout.reschedule(0.0))
+            try:
+                yield
+            finally:
+                guard.end()
 
     async def choose_address(self, check: AddressedCheck) -> tuple[str, int]:
         """Resolve the check's host, and return and record the address whose turn it is.

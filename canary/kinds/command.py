@@ -1,6 +1,5 @@
 """The ``command`` check: run a program, which exits with 0 if the service is healthy (shell)."""
 
-import asyncio
 import itertools
 import os
 import re
@@ -133,7 +132,7 @@ class CommandCheck(Kind):
             return trace
         running.add(self.name)
         try:
-            async with asyncio.timeout(probe.deadline - monotonic()):
+            async with probe.time_limit():
                 await self._execute(probe, output)
         except TimeoutError:
             trace.time_out()

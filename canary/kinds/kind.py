@@ -1,6 +1,5 @@
 """The interface of a kind of check: its settings, its shorthand and its probe (shell)."""
 
-import asyncio
 from abc import abstractmethod
 from time import monotonic
 from typing import Any, ClassVar
@@ -58,7 +57,7 @@ class SimpleKind(Kind):
         """Run the probe, and record a timeout or an error as its verdict."""
         trace = probe.trace
         try:
-            async with asyncio.timeout(probe.deadline - monotonic()):
+            async with probe.time_limit():
                 await self.run(probe)
         except TimeoutError:
             trace.time_out()

@@ -1,7 +1,7 @@
 """Run the checks of one canary host, whatever their kind (shell)."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import cast
 
 from canary.client.classify import SUCCESS, Verdict
@@ -21,13 +21,21 @@ from canary.schedule.plan import Host
 class CheckRunner:
     """Runs the checks of one canary host. Raises ``ValueError`` if this machine lacks something that one needs.
 
-    The runner owns ``resolver``.
+    The runner owns ``resolver``. Deadlines are extended as ``stood_still``, the time of all stalls so far, grows.
     """
 
-    def __init__(self, checks: Iterable[Check], host: Host, network: Network, resolver: Resolver) -> None:
-        self._tools = HostTools(host.name, host.zone, network, resolver)
+    def __init__(
+        self,
+        checks: Iterable[Check],
+        host: Host,
+        network: Network,
+        resolver: Resolver,
+        stood_still: Callable[[], float] = float,
+    ) -> None:
+        self._tools = HostTools(host.name, host.zone, network, resolver, stood_still)
         kinds = cast("list[Kind]", list(checks))
         self._refreshed = [check for check in kinds if check.connection == "pooled"]
+        self.probes_in_flight = 0
         self._loaded: dict[str, object] = {}
         for check in kinds:
             try:
@@ -43,7 +51,11 @@ class CheckRunner:
 
         ``number`` selects the address in rotation, unless ``address`` (``IP:port``) names one.
         """
-        trace = await cast("Kind", check).attempt(Probe(self._tools, number, deadline, address))
+        self.probes_in_flight += 1
+        try:
+            trace = await cast("Kind", check).attempt(Probe(self._tools, number, deadline, address))
+        finally:
+            self.probes_in_flight -= 1
         return trace, trace.verdict or SUCCESS
 
     async def refresh(self, seconds: float) -> None:

@@ -23,21 +23,25 @@ from canary.reporting.metrics import Metrics
 from canary.reporting.probe_stats import ProbeStats
 from canary.schedule.plan import Cell, Host
 from canary.schedule.schedule import Missed
-from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
+from canary.self_check.selfcheck import CHECK_SECONDS, LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, OWN_FAULTS, STILL_RUNNING
+from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, NO_NETWORK, OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
 MAX_CACHED_SERIES = 100_000
+DROPPED_CONNECTION = frozenset({"connection_reset", "connection_closed", "tls_error"})
+"""The reasons that a server causes by giving up on a client that stands still."""
+_NO_RESPONSE = (Outcome.UNREACHABLE, Outcome.TIMEOUT)
 
 
 class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     """A finished probe. ``intended`` and ``started`` are monotonic; ``at`` is the intended start in UTC.
 
     ``table`` is the DynamoDB table or a check's service. ``one_partition`` is False for a request that touches several
-    partitions. ``request_summary`` describes a check's request, such as ``GET https://shop.example/``.
+    partitions. ``request_summary`` describes a check's request, such as ``GET https://shop.example/``, and
+    ``timeout_seconds`` is its timeout.
     """
 
     cell: Cell
@@ -51,14 +55,7 @@ class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     one_partition: bool = True
     level: Level = Level.ATTEMPT
     request_summary: str | None = None
-
-
-def _is_own_fault(result: ProbeResult) -> bool:
-    """Return True if this host could not make the probe. A store's refusals of our key are evaluated elsewhere."""
-    reason = result.verdict.reason
-    if result.cell.operation is OperationClass.CHECK:
-        return reason in OWN_FAULTS or reason == STILL_RUNNING
-    return reason in HOST_FAULTS
+    timeout_seconds: float = 0.0
 
 
 def _round(milliseconds: float) -> float:
@@ -105,16 +102,13 @@ class Recorder:
         }
         self._counters.clear()
 
-    def record(self, result: ProbeResult) -> bool:
-        """Count the result. Return False if it is discarded because this host stalled or is at fault."""
+    def record(self, result: ProbeResult) -> str | None:
+        """Count the result. If it is discarded because this host stalled or is at fault, return the reason."""
         verdict, trace = result.verdict, result.trace
-        host_stalled = verdict.outcome.is_bad and self._lag_ticker.explains_failure(
-            result.intended, trace.ended, is_timeout=trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
-        )
-        if host_stalled or _is_own_fault(result):
+        if verdict.outcome is not Outcome.SUCCESS and (doubt := self._doubt(result)):
             if result.level is Level.ATTEMPT:
-                self.unobserved(result.cell, result.intended, HOST_LAG if host_stalled else verdict.reason)
-            return False
+                self.unobserved(result.cell, result.intended, doubt)
+            return doubt
         path = self.path(result)
         counter, stats = self._counters_for(result, path)
         if verdict.outcome is Outcome.SUCCESS:
@@ -128,12 +122,31 @@ class Recorder:
                 counter.warning(self._observation(reported, path))
             if self._counts.is_full:
                 self._flush_now()
-            return True
+            return None
         stats.failure(verdict.outcome)
         counter.failure(self._observation(result, path))
         self._flush_now()
         self._request_self_check(result)
-        return True
+        return None
+
+    def _doubt(self, result: ProbeResult) -> str | None:
+        """Return why a failure may be this host's own fault. A store's refusals of our key are evaluated elsewhere."""
+        verdict, trace, stalls = result.verdict, result.trace, self._lag_ticker.stalls(result.trace.ended)
+        is_timeout = trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
+        if result.cell.operation is not OperationClass.CHECK:
+            if verdict.outcome.is_bad and stalls.explains_failure(result.intended, trace.ended, is_timeout=is_timeout):
+                return HOST_LAG
+            return verdict.reason if verdict.reason in HOST_FAULTS else None
+        if verdict.reason in OWN_FAULTS or verdict.reason == STILL_RUNNING:
+            return verdict.reason
+        if verdict.outcome in _NO_RESPONSE and self._selfcheck.network_failed_at >= result.started - CHECK_SECONDS:
+            return NO_NETWORK
+        if is_timeout:
+            return HOST_LAG if stalls.explains_timeout(result.started, trace.ended, result.timeout_seconds) else None
+        is_dropped = verdict.reason in DROPPED_CONNECTION
+        return (
+            HOST_LAG if is_dropped and stalls.explains_failure(result.started, trace.ended, is_timeout=False) else None
+        )
 
     def _admit_warning(self, result: ProbeResult, warning: Verdict) -> bool:
         """Return False if a check has reported the same warning recently."""
@@ -149,8 +162,7 @@ class Recorder:
 
     def _request_self_check(self, result: ProbeResult) -> None:
         """Trigger a self-check if a table was unreachable or timed out, which may be this host's own fault."""
-        lost = result.verdict.outcome in (Outcome.UNREACHABLE, Outcome.TIMEOUT)
-        if lost and result.cell.operation is not OperationClass.CHECK:
+        if result.verdict.outcome in _NO_RESPONSE and result.cell.operation is not OperationClass.CHECK:
             self._selfcheck.request_check()
 
     def path(self, result: ProbeResult) -> RequestPath:

@@ -10,21 +10,22 @@ services that the failing service depends on. Times are monotonic seconds.
 
 import heapq
 import math
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck, Check
 from canary.config.names import format_address, host_and_port
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import cells
-from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, Trigger
+from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, RetryState, Trigger
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import possible_waits
 from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.own_faults import HOST_LAG, LATE, STILL_RUNNING
 
-FIRST_PROBES_PER_SECOND = 50.0
+PACED_PROBES_PER_SECOND = 50.0
 SOON_SECONDS = 2.0
-"""A new check gets no extra first probe if its first planned probe is due at most this long after the extra one."""
+"""A check gets no paced probe if its next planned one is due at most this long after it."""
 NEIGHBOR_GAP_SECONDS = 1.0
 """The checks at one address are notified at most this often, since thousands of them may fail together."""
 DEFAULT_OBJECTIVE = 0.9999
@@ -103,16 +104,40 @@ class CheckRetries:
         for check in config.checks:
             self._checks_of_service.setdefault(check.service or check.name, []).append(check.name)
         self._address_book = _AddressBook(config.checks)
+        self._paced_at = -math.inf
         self._queue: list[tuple[float, str]] = []
         self._queued_at: dict[str, float] = {}
         """The time of each check's valid entry in the queue. Entries with another time are skipped."""
 
-    def continue_from(self, previous: "CheckRetries", names: Iterable[str]) -> None:
-        """Keep the outages and rate limits of these checks from before a reload, unless their retry settings differ."""
-        for name in names:
-            if previous._policies[name].settings == self._policies[name].settings:
-                self._policies[name] = previous._policies[name]
-                self._enqueue(name)
+    def continue_from(self, previous: "CheckRetries", unchanged: Container[str], at: float) -> None:
+        """Go on after a reload. A changed check keeps its outages too, because their end must still be confirmed."""
+        for name in previous._policies.keys() & self._policies.keys():
+            old, new = previous._policies[name], self._policies[name]
+            if name in unchanged and old.settings == new.settings:
+                self._policies[name] = old
+            elif state := old.state(at):
+                new.resume(state)
+                if name not in unchanged:
+                    new.repeat_unfinished(at)
+            self._enqueue(name)
+
+    def resume(self, name: str, state: RetryState, shift: float, at: float) -> None:
+        """Let a check go on after a restart, from a state whose times are ``shift`` behind."""
+        self._policies[name].resume(state, shift)
+        self._policies[name].repeat_unfinished(at)
+        self._enqueue(name)
+
+    def state(self, name: str, at: float) -> RetryState | None:
+        """Return what must be remembered of a check's retries, if anything."""
+        return self._policies[name].state(at)
+
+    def is_idle(self, name: str) -> bool:
+        """Return whether a check is neither failing, recovering nor waiting for an extra request."""
+        return name not in self._policies or self._policies[name].is_idle
+
+    def confirms_recovery_since(self, name: str, address: str | None, started: float) -> float | None:
+        """Return the start of an earlier success, if a success of this probe may confirm the recovery that it began."""
+        return self._policies[name].confirms_recovery_since(address, started)
 
     def record_result(
         self,
@@ -135,9 +160,14 @@ class CheckRetries:
         if is_first_failure:
             self._request_related(name, address, ended)
 
-    def record_no_result(self, name: str, aimed_at: str | None, at: float) -> None:
-        """Record that an extra request gave no result, through the canary's own fault."""
-        self._policies[name].record_no_result(aimed_at, at)
+    def record_no_result(self, name: str, aimed_at: str | None, reason: str, at: float, *, is_planned: bool) -> None:
+        """Record that a probe is unobserved for this reason. If a stall was the cause, it is repeated."""
+        if is_planned:
+            self._policies[name].record_lost_planned()
+        else:
+            self._policies[name].record_no_result(aimed_at, at, was_sent=reason != STILL_RUNNING)
+        if reason in (LATE, HOST_LAG) and (is_planned or self.is_idle(name)):  # an outage repeats its own retries
+            self.request_soon((name,), Trigger.UNWATCHED, at)
         self._enqueue(name)
 
     def pause(self, name: str, until: float) -> None:
@@ -148,19 +178,15 @@ class CheckRetries:
         """Request an extra probe of a check that failed at another canary location, if the check's limits allow."""
         self._request(name, Trigger.OTHER_LOCATION, address, at)
 
-    def request_first_probes(self, names: Iterable[str], at: float) -> None:
+    def request_soon(self, names: Iterable[str], trigger: Trigger, at: float) -> None:
         """Probe these checks once at each configured address, in this order and at a limited rate."""
-        delay = 0.0
+        self._paced_at = max(self._paced_at, at)
         for name in names:
             check = self._checks[name]
-            if (check.cadence_seconds or self._config.cadence_seconds) > delay + SOON_SECONDS:
+            if (check.cadence_seconds or self._config.cadence_seconds) > self._paced_at - at + SOON_SECONDS:
                 for address in _configured_addresses(check) or (None,):
-                    self._request(name, Trigger.NEW_CHECK, address, at + delay)
-                    delay += 1 / FIRST_PROBES_PER_SECOND
-
-    def idle_checks(self) -> set[str]:
-        """Return the checks that are not failing, recovering or waiting for an extra request."""
-        return {name for name, policy in self._policies.items() if policy.is_idle}
+                    self._request(name, trigger, address, self._paced_at)
+                    self._paced_at += 1 / PACED_PROBES_PER_SECOND
 
     def next_due(self) -> float:
         """Return the time at which ``due`` should be called next; infinite if no request is wanted."""

@@ -5,7 +5,7 @@ A check may run only once an hour, and one failure proves nothing. So each addre
 1. a quarter of a second after the first failure ended, to confirm it;
 2. just after each moment at which the service may page;
 3. in between and afterwards with a back-off of at most 30 s, to see the recovery;
-4. after a good result, a second after the last failure and again 8 s later, to confirm the recovery;
+4. after a good result, a second after the last failure and again 10 s later, to confirm the recovery;
 5. for 10 s after a failure that interrupts a recovery, up to twice a second, to measure an intermittent fault.
 
 All extra requests of a check share one rate limit. A less important request must leave a *reserve* of that limit
@@ -21,6 +21,10 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
 
+import msgspec
+
+from fivenines_core.model.page_after import RECOVERY_SECONDS
+
 CONFIRM_DELAY_SECONDS = 0.25
 PAGE_MARGIN_SECONDS = 0.02
 """A retry starts this long after a wait ends, so that rounding cannot place it before."""
@@ -29,7 +33,6 @@ RETURNING_OUTAGE_SECONDS = 120.0
 MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 3.0, 30.0
 RESOLUTION_SECONDS = 1.0
 """Successes are reported by the second, so only one that starts this long after a failure is known to follow it."""
-RECOVERY_SECONDS = 8.0
 INTERMITTENT_SECONDS, INTERMITTENT_GAP_SECONDS = 10.0, 0.5
 SINGLE_FAILURE_RETRIES = 3
 WRITING_RETRIES = 2
@@ -44,6 +47,10 @@ NO_RESERVE, PAGE_RESERVE, BACKOFF_RESERVE, RELATED_RESERVE = 0, 3, 5, 6
 RELATED_GAP_SECONDS = 10.0
 REQUEST_EXPIRY_SECONDS = 10.0
 MAX_RESOLVED_ADDRESSES = 16
+UNWATCHED_INTERVALS = 3
+"""After this many intervals without a result, the alarm engine counts a failure as the start of another outage."""
+NEVER = -1e18
+"""Earlier than any time. Unlike infinity, it can be stored as JSON."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,8 +83,13 @@ class Trigger(Enum):
     """The reason for an extra request, other than the check's own failure."""
 
     NEW_CHECK = "new_check"
+    UNWATCHED = "unwatched"
+    """The canary was away, or a probe gave no result."""
     OTHER_LOCATION = "other_location"
     RELATED_CHECK = "related_check"
+
+
+_INSTEAD_OF_PLANNED = (Trigger.NEW_CHECK, Trigger.UNWATCHED)
 
 
 class _Candidate(NamedTuple):
@@ -111,15 +123,19 @@ class _RateLimit:
         self._starts = [*(start for start in self._starts if at - start <= MINUTE_SECONDS + 1.0), at]
 
 
-@dataclass(slots=True)
-class _Outage:
-    """A run of failures at one address, and the recovery from it. Times are probes' starts, except ``retry_from``."""
+class _Outage(msgspec.Struct):
+    """A run of failures at one address, and the recovery from it. Times are probes' starts, except ``retry_from``.
+
+    ``up_at`` is the first success after the latest failure, and ``recovered_at`` the first that the alarm engine can
+    certainly tell from it.
+    """
 
     began_at: float
     retry_from: float
     failed_at: float
     probed_at: float
-    succeeded_at: float = -math.inf
+    succeeded_at: float = NEVER
+    up_at: float | None = None
     recovered_at: float | None = None
     repeat_at: float | None = None
     """When to repeat a retry that gave no result."""
@@ -143,9 +159,26 @@ class _Outage:
             self.failed_at, self.is_confirmed = max(self.failed_at, started), True
         else:
             self.succeeded_at = max(self.succeeded_at, started)
-        earliest = self.failed_at + RESOLUTION_SECONDS
-        good_starts = (self.recovered_at, None if is_bad else started, self.succeeded_at)
-        self.recovered_at = min((at for at in good_starts if at is not None and at >= earliest), default=None)
+        if is_bad and self.up_at is not None and started > self.up_at - RESOLUTION_SECONDS:
+            self.recovered_at = None  # the alarm engine now counts from the latest success
+        known = (self.recovered_at, None if is_bad else started, self.succeeded_at)
+        good_starts = [at for at in known if at is not None and at > self.failed_at]
+        self.recovered_at = min((at for at in good_starts if at >= self.failed_at + RESOLUTION_SECONDS), default=None)
+        if self.up_at is None or self.up_at <= self.failed_at:
+            self.up_at = min(good_starts, default=None)
+
+    def shifted(self, seconds: float) -> "_Outage":
+        """Return a copy with all times moved."""
+        times = {name: getattr(self, name) for name in self.__struct_fields__ if name.endswith(("_at", "_from"))}
+        return msgspec.structs.replace(self, **{name: at + seconds for name, at in times.items() if at is not None})
+
+
+class RetryState(msgspec.Struct, frozen=True):
+    """What a policy must remember across a restart or a change of its check. ``spent`` counts against ``retries``."""
+
+    spent: int = 0
+    paused_until: float = NEVER
+    outages: tuple[tuple[str | None, _Outage], ...] = ()
 
 
 class RetryPolicy:
@@ -156,10 +189,11 @@ class RetryPolicy:
         self._limit = _RateLimit(settings)
         default_retries = WRITING_RETRIES if settings.may_write else math.inf
         self._retries = default_retries if settings.retries is None else settings.retries
-        self._retries_left = self._retries
+        self._spent = 0
+        """The extra requests since the latest planned probe."""
         self._outages: dict[str | None, _Outage] = {}
         self._requests: dict[str | None, _Candidate] = {}
-        self._paused_until = self._related_at = -math.inf
+        self._paused_until = self._related_at = NEVER
         self._planned_address: str | None = None
         self._is_rotating = False
         """True if the host name resolves to several addresses, which then share the planned probes."""
@@ -173,6 +207,39 @@ class RetryPolicy:
     def is_idle(self) -> bool:
         """True if no address is failing or recovering, and no extra request is waiting."""
         return not self._outages and not self._requests
+
+    @property
+    def _retries_left(self) -> float:
+        return self._retries - self._spent
+
+    @property
+    def _is_last_retry(self) -> bool:
+        return self._retries_left == 1 and self._settings.interval_seconds > MINUTE_SECONDS
+
+    def state(self, at: float) -> RetryState | None:
+        """Return what a successor must know, or None if it can start afresh: frequent probes soon tell it the same."""
+        spent = self._spent if self._retries < math.inf else 0
+        outages = () if self._is_planned_every(RECOVERY_SECONDS) else tuple(self._outages.items())
+        return RetryState(spent, self._paused_until, outages) if spent or outages or self._paused_until > at else None
+
+    def resume(self, state: RetryState, shift: float = 0.0) -> None:
+        """Go on from another policy's state, whose times are ``shift`` behind."""
+        self._spent, self._paused_until = state.spent, state.paused_until + shift
+        if self._settings.is_enabled:
+            self._outages = {address: outage.shifted(shift) for address, outage in state.outages}
+
+    def repeat_unfinished(self, at: float) -> None:
+        """Repeat the retries that have no result yet, because none will come."""
+        for outage in self._outages.values():
+            if outage.probed_at > max(outage.failed_at, outage.succeeded_at):
+                outage.repeat_at = at
+
+    def confirms_recovery_since(self, address: str | None, started: float) -> float | None:
+        """Return the start of an earlier success, if a success of this probe may confirm the recovery that it began."""
+        outage = self._outages.get(address) or self._outages.get(None)
+        if outage is None or outage.up_at is None or started < outage.up_at + RECOVERY_SECONDS - RESOLUTION_SECONDS:
+            return None
+        return outage.up_at
 
     def record_result(
         self,
@@ -191,7 +258,10 @@ class RetryPolicy:
         if is_planned:
             self._record_planned(address)
         address = self._match_outage(address, aimed_at)
-        outage = self._outages.get(address)
+        outage, unwatched = self._outages.get(address), UNWATCHED_INTERVALS * self._settings.interval_seconds
+        if is_bad and outage and started - max(outage.failed_at, outage.succeeded_at) > unwatched:
+            del self._outages[address]
+            outage = None
         if is_bad and (outage is None or (not outage.is_down and started > outage.succeeded_at)):
             self._begin_outage(address, started, ended)
             return outage is None and self._settings.is_enabled
@@ -201,19 +271,25 @@ class RetryPolicy:
                 del self._outages[address]
         return False
 
-    def record_no_result(self, aimed_at: str | None, at: float) -> None:
-        """Record that an extra request gave no result, through the canary's own fault."""
+    def record_no_result(self, aimed_at: str | None, at: float, *, was_sent: bool = True) -> None:
+        """Record that an extra request gave no result, through the canary's own fault. One that was not sent is free."""
+        self._spent = self._spent if was_sent else max(0, self._spent - 1)
         if outage := self._outages.get(aimed_at):
             outage.repeat_at = at + RESOLUTION_SECONDS
+
+    def record_lost_planned(self) -> None:
+        """Record that a planned probe gave no result. It earns its retries all the same."""
+        self._spent = 0
 
     def pause(self, until: float) -> None:
         """Send no extra request before ``until``, because the service asked for that."""
         self._paused_until = max(self._paused_until, until)
 
     def request(self, trigger: Trigger, address: str | None, at: float) -> None:
-        """Ask for one extra request at ``at``. Only that for a new check waits long for the rate limit."""
-        if trigger is Trigger.NEW_CHECK:
-            self._requests[address] = _Candidate(at, PAGE_RESERVE, address, trigger)
+        """Ask for one extra request at ``at``. One that stands for a planned probe waits until that comes."""
+        if trigger in _INSTEAD_OF_PLANNED:
+            if trigger is Trigger.NEW_CHECK or self._retries_left > 0:
+                self._requests[address] = _Candidate(at, PAGE_RESERVE, address, trigger)
             return
         if any(outage.is_down and address in (None, known) for known, outage in self._outages.items()):
             return
@@ -242,9 +318,9 @@ class RetryPolicy:
         return tuple(addresses)
 
     def _record_planned(self, address: str | None) -> None:
-        self._retries_left = self._retries
+        self._spent = 0
         for known in (address, None):
-            if known in self._requests and self._requests[known].trigger is Trigger.NEW_CHECK:
+            if known in self._requests and self._requests[known].trigger in _INSTEAD_OF_PLANNED:
                 del self._requests[known]
         if address is not None and self._settings.address_count == 1:
             self._is_rotating = self._planned_address not in (None, address)
@@ -273,8 +349,7 @@ class RetryPolicy:
     def _record_start(self, candidate: _Candidate, at: float) -> None:
         self._limit.spend(at)
         self._requests.pop(candidate.address, None)
-        if candidate.trigger is not Trigger.NEW_CHECK:
-            self._retries_left -= 1
+        self._spent = 0 if candidate.trigger is Trigger.NEW_CHECK else self._spent + 1
         if outage := self._outages.get(candidate.address):
             outage.probed_at, outage.repeat_at = max(outage.probed_at, at), None
             outage.extra_count += 1
@@ -287,10 +362,17 @@ class RetryPolicy:
         return at if at <= candidate.expires else math.inf
 
     def _candidates(self) -> Iterator[_Candidate]:
-        yield from self._requests.values()
         # One address is enough to page, so the one that failed first may spend the reserve until it has done so.
-        down = [outage for outage in self._outages.values() if outage.is_down]
-        leader = next((outage for outage in down if self._next_page_moment(outage, self._settings.waits)), None)
+        waits, down = self._settings.waits, (each for each in self._outages.items() if each[1].is_down)
+        address, leader = next((each for each in down if self._next_page_moment(each[1], waits)), (None, None))
+        if leader is not None and self._is_last_retry:
+            # Spent any earlier, the last retry could leave the page to a planned probe that is far away.
+            yield from (each for each in self._requests.values() if each.trigger is Trigger.NEW_CHECK)
+            yield _Candidate(
+                max(leader.began_at + max(waits) + PAGE_MARGIN_SECONDS, leader.retry_from), NO_RESERVE, address
+            )
+            return
+        yield from self._requests.values()
         for address, outage in self._outages.items():
             is_single_failure = not outage.is_confirmed and not outage.is_intermittent
             if is_single_failure and outage.extra_count >= SINGLE_FAILURE_RETRIES:
@@ -305,13 +387,9 @@ class RetryPolicy:
 
     def _while_down(self, outage: _Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of each retry that a failing address is waiting for."""
-        is_last_retry = self._retries_left == 1 and self._settings.interval_seconds > MINUTE_SECONDS
-        if not outage.is_confirmed and outage.probed_at <= outage.began_at and not is_last_retry:
+        if not outage.is_confirmed and outage.probed_at <= outage.began_at:
             yield outage.retry_from, NO_RESERVE
         waits = (*self._settings.waits, RETURNING_OUTAGE_SECONDS)
-        if is_last_retry:
-            # Spent any earlier, the last retry could leave the page to a planned probe that is far away.
-            waits = (max(self._settings.waits), RETURNING_OUTAGE_SECONDS)
         if (moment := self._next_page_moment(outage, waits)) is not None:
             yield moment, NO_RESERVE
         if self._retries_left <= WRITING_RETRIES:

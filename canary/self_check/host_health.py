@@ -1,4 +1,4 @@
-"""Decide from a canary host's self-checks if its probe results can be trusted (pure).
+"""Decide from a canary host's self-checks if its probes of DynamoDB tables can be trusted (pure).
 
 A canary with a broken network or clock would blame the service for its own problem. So the host checks itself every
 second (:class:`SelfCheckResult`). It marks itself untrusted ("recused") when the same check fails twice in a row, or at
@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 LAG_LIMIT_MS = 500.0
-"""The longest stall of a trusted host that probes tables, whose alarms react to a second of results."""
+"""The longest stall of a trusted host. The alarms of tables react to a second of results."""
 CLOCK_LIMIT_MS = 2000.0
 FD_LIMIT_RATIO = 0.9
 FAILURES_IN_A_ROW = 2
@@ -50,16 +50,7 @@ class SelfCheckResult:
     was_stalled: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class TrustStatus:
-    """A host's state after a self-check: untrusted (``recused``) or not, the reasons, and if that has just changed."""
-
-    recused: bool
-    reasons: tuple[str, ...]
-    changed: bool
-
-
-def failed_checks(check: SelfCheckResult, lag_limit_ms: float = LAG_LIMIT_MS) -> tuple[str, ...]:
+def failed_checks(check: SelfCheckResult) -> tuple[str, ...]:
     """Return the names of the checks that failed in one self-check."""
     silent = sum(echo is EchoResult.SILENT for echo in check.other_zones.values())
     offset = check.clock_offset_ms
@@ -68,7 +59,7 @@ def failed_checks(check: SelfCheckResult, lag_limit_ms: float = LAG_LIMIT_MS) ->
         "loopback_failed": check.loopback not in passing,
         "control_echo_failed": check.own_zone not in passing,
         "zones_unreachable": silent >= SILENT_ZONES and not check.was_stalled,
-        "loop_lag": check.lag_ms > lag_limit_ms,
+        "loop_lag": check.lag_ms > LAG_LIMIT_MS,
         "clock_offset": offset is not None and abs(offset) > CLOCK_LIMIT_MS,
         "fd_exhausted": check.fd_ratio > FD_LIMIT_RATIO,
     }
@@ -83,26 +74,20 @@ class HostHealth:
         self._untrusted_reasons: tuple[str, ...] = ()
         self._last_failed_at = 0.0
 
-    @property
-    def recused(self) -> bool:
-        """True while the host's results are untrusted."""
-        return bool(self._untrusted_reasons)
-
-    def step(self, check: SelfCheckResult, at: float, lag_limit_ms: float = LAG_LIMIT_MS) -> TrustStatus:
-        """Apply one self-check, made at monotonic time ``at``."""
-        failed = failed_checks(check, lag_limit_ms)
+    def step(self, check: SelfCheckResult, at: float) -> tuple[str, ...]:
+        """Apply one self-check, made at monotonic time ``at``, and return the reasons not to trust the host."""
+        failed = failed_checks(check)
         self._consecutive_failures = {name: self._consecutive_failures.get(name, 0) + 1 for name in failed}
         confirmed = tuple(
             n for n, times in self._consecutive_failures.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag"
         )
-        before = self._untrusted_reasons
         if failed:
             self._last_failed_at = at
         if confirmed:
             self._untrusted_reasons = confirmed
         elif at - self._last_failed_at >= RECOVERY_SECONDS:
             self._untrusted_reasons = ()
-        return TrustStatus(bool(self._untrusted_reasons), self._untrusted_reasons, self._untrusted_reasons != before)
+        return self._untrusted_reasons
 
     @property
     def suspicious(self) -> bool:

@@ -1,11 +1,12 @@
 """Run a canary host's self-checks: echo requests, event loop lag, clock offset and open files (shell).
 
-:mod:`canary.self_check.host_health` uses the results to decide if the host's probes can be trusted.
+:mod:`canary.self_check.host_health` uses the results to decide if the host's probes of tables can be trusted.
 """
 
 import asyncio
 import contextlib
 import logging
+import math
 import os
 import time
 from collections.abc import Callable, Collection, Mapping
@@ -20,8 +21,8 @@ from canary.client.resolver import machine_addresses
 from canary.client.response import MalformedHttp
 from canary.client.trace import AttemptFailed
 from canary.config.names import is_address
-from canary.self_check.host_health import LAG_LIMIT_MS, EchoResult, HostHealth, SelfCheckResult
-from canary.self_check.stalls import LAG_TICK_SECONDS, LONG_SECONDS, StallLog
+from canary.self_check.host_health import EchoResult, HostHealth, SelfCheckResult
+from canary.self_check.stalls import LAG_TICK_SECONDS, LONG_SECONDS, NOTICED_SECONDS, StallLog
 from fivenines_core.io.open_files import file_limit
 from fivenines_core.wire.series import Health
 
@@ -70,11 +71,17 @@ class LagTicker:
         for reader, worst in self._worst_ms.items():
             self._worst_ms[reader] = max(worst, lag_ms)
 
-    def explains_failure(self, start: float, end: float, *, is_timeout: bool) -> bool:
-        """Return True if stalls, even one not yet recorded, may have caused the failure of a probe."""
+    def stalls(self, until: float) -> StallLog:
+        """Return the stalls up to a monotonic time, including one that the ticker has not noticed yet."""
         if self._expected:
-            self._record_lag(end)
-        return self._log.explains_failure(start, end, is_timeout=is_timeout)
+            self._record_lag(until)
+        return self._log
+
+    def stood_still(self) -> float:
+        """Return the time for which the loop has stood still so far."""
+        if self._expected and (now := monotonic()) > self._expected + NOTICED_SECONDS:
+            self._record_lag(now)
+        return self._log.total_seconds
 
     def running_seconds(self, start: float, end: float) -> float:
         """Return the duration of a probe without the long stalls in it."""
@@ -137,7 +144,10 @@ class SelfCheckRunner:
         self._addresses: dict[str, str] = {}
         self._responding: set[str] = set()
         self._on_change = on_change
-        self.lag_limit_ms = LAG_LIMIT_MS
+        self.has_tables = True
+        """False if the host runs only checks. Each of their results is trusted or not by itself."""
+        self.network_failed_at = -math.inf
+        """The latest time at which the host was known not to reach even itself."""
         self._host_health = HostHealth()
         self._reasons: tuple[str, ...] = ()
         self._last_result: SelfCheckResult | None = None
@@ -146,8 +156,8 @@ class SelfCheckRunner:
 
     @property
     def recused(self) -> bool:
-        """True while the host's results are untrusted."""
-        return self._host_health.recused
+        """True while the host's probes of tables are untrusted."""
+        return bool(self._reasons)
 
     def request_check(self) -> None:
         """Request a self-check now, after a failed attempt. Requests are rate-limited for long outages."""
@@ -164,7 +174,7 @@ class SelfCheckRunner:
             host=self._host,
             zone=self._zone,
             at=self._clock.wall(),
-            recused=self._host_health.recused,
+            recused=self.recused,
             reasons=self._reasons,
             loop_lag_ms=round(check.lag_ms, 1),
             clock_offset_ms=None if check.clock_offset_ms is None else round(check.clock_offset_ms, 1),
@@ -175,11 +185,13 @@ class SelfCheckRunner:
         while True:
             self._check_requested.clear()
             check = await self._run_check()
-            status = self._host_health.step(check, monotonic(), self.lag_limit_ms)
-            self._last_result, self._reasons = check, status.reasons
-            if status.changed:
-                message = f"recused: {', '.join(status.reasons)}" if status.recused else "trusted again"
-                logger.warning("%s is %s", self._host, message)
+            failing = self._host_health.step(check, monotonic())
+            if "loopback_failed" in failing and check.loopback is not EchoResult.ANSWERED:
+                self.network_failed_at = monotonic()
+            self._last_result, reasons = check, failing if self.has_tables else ()
+            if reasons != self._reasons:
+                self._reasons = reasons
+                logger.warning("%s is %s", self._host, f"recused: {', '.join(reasons)}" if reasons else "trusted again")
                 self._on_change()
             await self._pause()
 
@@ -196,7 +208,7 @@ class SelfCheckRunner:
         loopback, echoes = await asyncio.gather(
             self._loopback(), asyncio.gather(*(self._echo(*self._echoes[zone]) for zone in zones))
         )
-        by_zone = dict(zip(zones, echoes, strict=True))
+        by_zone, ended = dict(zip(zones, echoes, strict=True)), monotonic()
         own = by_zone.pop(self._zone, (EchoResult.ANSWERED, None))
         offsets = [offset for _, offset in by_zone.values() if offset is not None]
         if not offsets and own[1] is not None:
@@ -209,7 +221,7 @@ class SelfCheckRunner:
             # Use the smallest offset: if any other clock agrees with ours, assume that ours is right.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
             fd_ratio=_fd_usage(),
-            was_stalled=self._lag_ticker.explains_failure(started, monotonic(), is_timeout=True),
+            was_stalled=self._lag_ticker.stalls(ended).explains_failure(started, ended, is_timeout=True),
         )
 
     async def _loopback(self) -> EchoResult:

@@ -1,7 +1,7 @@
 """Remember when a canary's event loop stood still, and keep that time from counting against a service (pure).
 
-A stall spoils only the probes that it can explain. If every stall spoiled every probe in flight, a busy machine would
-never report a service that hangs.
+A check's deadline is extended by the time of each stall, so a busy machine still reports a service that hangs. A stall
+never puts a check's response or refusal in doubt.
 """
 
 from collections import deque
@@ -14,9 +14,9 @@ LONG_SECONDS = 0.25
 LAG_TICK_SECONDS = 0.1
 """The loop is watched at this interval, so a stall may have begun this long before it was noticed."""
 STOOD_STILL_SECONDS = 5.0
-"""After a stall of this length, the server has probably closed the connection, and any response is out of date."""
+"""After a stall of this length, the server may have closed the connection."""
 MAX_LOST_RATIO = 0.25
-"""A timeout counts if stalls took at most this part of the probe's time."""
+"""A timeout counts if the probe lost at most this part of its time to stalls."""
 KEEP_SECONDS = 60.0
 
 
@@ -27,12 +27,19 @@ class Stall(NamedTuple):
     end: float
     seconds: float
 
+    @property
+    def likely_seconds(self) -> float:
+        """Its length on the monotonic clock. On average, it began half a tick before it was noticed."""
+        noticed = self.end - self.start
+        return noticed + min(noticed, LAG_TICK_SECONDS / 2)
+
 
 class StallLog:
-    """The recent stalls of one event loop, oldest first."""
+    """The recent stalls of one event loop, oldest first. ``total_seconds`` is the time of all stalls so far."""
 
     def __init__(self) -> None:
         self._stalls: deque[Stall] = deque()
+        self.total_seconds = 0.0
 
     def record(self, expected: float, woke: float, suspended: float = 0.0) -> None:
         """Record that the loop was due to wake at ``expected`` and woke at ``woke``.
@@ -45,7 +52,9 @@ class StallLog:
                 earlier = stalls.pop()
                 expected, woke = min(expected, earlier.start), max(woke, earlier.end)
                 seconds = max(seconds, earlier.seconds)
+                self.total_seconds -= earlier.likely_seconds
             stalls.append(Stall(expected, woke, seconds))
+            self.total_seconds += stalls[-1].likely_seconds
         while stalls and stalls[0].end < woke - KEEP_SECONDS:
             stalls.popleft()
 
@@ -63,7 +72,14 @@ class StallLog:
         return lost
 
     def explains_failure(self, start: float, end: float, *, is_timeout: bool) -> bool:
-        """Return True if stalls may have caused the failure of a probe that ran from ``start`` to ``end``."""
+        """Return True if stalls may have caused the failure of a request whose deadline was not extended."""
         if self._overlap(start, end, STOOD_STILL_SECONDS):
             return True
         return is_timeout and self._overlap(start, end) > MAX_LOST_RATIO * (end - start)
+
+    def explains_timeout(self, start: float, end: float, timeout_seconds: float) -> bool:
+        """Return True if a check timed out without having had its time, or after a stall longer than all of it."""
+        planned = min(end - start, timeout_seconds)
+        lost = self._overlap(start, end) - (end - start - planned)
+        is_stale = self._overlap(start, end, max(STOOD_STILL_SECONDS, timeout_seconds)) > 0
+        return is_stale or lost > MAX_LOST_RATIO * planned

@@ -1,4 +1,4 @@
-"""Decide how long a service must be down before it pages (pure).
+"""Decide how long a service must be down before it pages, and up before it resolves (pure).
 
 The alarm engine waits this long, and canaries time a retry to fall on the moment at which the wait ends.
 """
@@ -10,6 +10,8 @@ from fivenines_core.model.inventory import MonitoredService
 STRICT_OBJECTIVE, STRICT_SECONDS = 0.99999, 2.0
 LOOSE_OBJECTIVE, LOOSE_SECONDS = 0.999, 45.0
 USUAL_SECONDS, AFTER_SHORT_OUTAGE_SECONDS = 3.0, 30.0
+RECOVERY_SECONDS = 10.0
+"""A recovery is confirmed by a second good result, from a probe that started this long after the first."""
 
 PageAfterReason = Literal["configured", "objective", "recent_short_outage"]
 

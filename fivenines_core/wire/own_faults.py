@@ -5,13 +5,13 @@ The service may be healthy, so such probes count as unobserved (neither good nor
 
 from types import MappingProxyType
 
-OUT_OF_FILES, CANARY_FAULT = "out_of_files", "canary_fault"
-HOST_FAULTS = frozenset({"no_network", OUT_OF_FILES})
+NO_NETWORK, OUT_OF_FILES, CANARY_FAULT = "no_network", "out_of_files", "canary_fault"
+HOST_FAULTS = frozenset({NO_NETWORK, OUT_OF_FILES})
 """The faults of the canary's machine, which no response of the target can disprove."""
 
 OWN_FAULTS = MappingProxyType(
     {
-        "no_network": "the canary's machine has no network",
+        NO_NETWORK: "the canary's machine has no network",
         OUT_OF_FILES: "the canary has reached its limit of open files: raise `ulimit -n`, or LimitNOFILE in systemd",
         CANARY_FAULT: "the probe raised an unexpected error in the canary: its log has the details",
         "no_ipv6": "the canary's machine has no IPv6 route: give it one, or remove `ip: 6`",

@@ -188,7 +188,7 @@ class TableProber:
             one_partition=operation.one_partition,
             level=Level.ATTEMPT if probe.confirmation is None else Level.CONFIRM,
         )
-        trusted = self._components.recorder.record(result)
+        trusted = self._components.recorder.record(result) is None
         if operation.one_partition:
             self._probed_table.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
         if (

@@ -1,0 +1,107 @@
+"""Start a host's extra probes when its retry policies want them, also after a reload or a restart (shell)."""
+
+import asyncio
+import contextlib
+import math
+from collections.abc import Callable, Container
+from pathlib import Path
+from time import monotonic
+
+from canary.client.clock import Clock
+from canary.config import CanaryConfig
+from canary.reporting.recorder import ProbeResult
+from canary.schedule.check_retries import CheckRetries
+from canary.schedule.extra_probes import Confirmation
+from canary.schedule.known_checks import record_checks
+from canary.schedule.retry_journal import RetryJournal
+from canary.schedule.retry_policy import Trigger
+from canary.web.retry_after import pause_seconds
+from fivenines_core.wire.observation import Level
+
+TIMER_MARGIN_SECONDS = 0.001
+"""uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
+
+
+class RetrySender:
+    """Tells the retry policies what became of each probe, stores their states, and calls ``send`` for what is due."""
+
+    def __init__(self, config: CanaryConfig, host: str, clock: Clock, send: Callable[[Confirmation], None]) -> None:
+        self._config, self._host, self._clock, self._send = config, host, clock, send
+        self.policies = CheckRetries(config)
+        self._journal = RetryJournal(self._path("retries.jsonl"))
+        self._wakeup, self._wakeup_at = asyncio.Event(), math.inf
+
+    def start(self) -> None:
+        """Take over the retries that the previous run owed, and probe the new checks and those that only read."""
+        now, checks = monotonic(), {check.name: check for check in self._config.checks}
+        for name, state, shift in self._journal.read(checks, now, self._clock.wall(now)):
+            self.policies.resume(name, state, shift, now)
+        self._probe_new_checks({name for name, check in checks.items() if not check.may_write})
+
+    def apply(self, config: CanaryConfig, unchanged: Container[str]) -> None:
+        """Switch to the checks of ``config``. The probes in flight of ``unchanged`` ones will still be reported."""
+        previous, self._config, self.policies = self.policies, config, CheckRetries(config)
+        self.policies.continue_from(previous, unchanged, monotonic())
+        self._probe_new_checks(
+            {check.name for check in config.checks if not (check.name in unchanged or check.may_write)}
+        )
+
+    def _probe_new_checks(self, unwatched: set[str]) -> None:
+        """Probe the checks that differ from the recorded ones, and then the ``unwatched`` ones."""
+        new, now = record_checks(self._config.checks, self._path("checks.json")), monotonic()
+        self.policies.request_soon(new, Trigger.NEW_CHECK, now)
+        self.policies.request_soon(sorted(unwatched.difference(new)), Trigger.UNWATCHED, now)
+        self._wakeup.set()
+
+    async def run(self) -> None:
+        """Send the due probes until cancelled."""
+        while True:
+            for confirmation in self.policies.due(monotonic()):
+                self._store(confirmation.cell.endpoint)
+                self._send(confirmation)
+            self._wakeup_at = at = self.policies.next_due()
+            self._wakeup.clear()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS):
+                    await self._wakeup.wait()
+
+    def confirm(self, name: str, address: str | None) -> None:
+        """Repeat a check that failed at another location, if the check's own rate limit allows."""
+        self.policies.request_confirmation(name, address, monotonic())
+        self._follow_up(name)
+
+    def record_result(self, result: ProbeResult, aimed_at: str | None) -> None:
+        """Record a result that counts."""
+        name, trace, now = result.cell.endpoint, result.trace, monotonic()
+        if pause := pause_seconds(trace.status, trace.headers, self._clock.wall(now)):
+            self.policies.pause(name, now + pause)
+        self.policies.record_result(
+            name,
+            trace.address,
+            is_bad=result.verdict.outcome.is_bad,
+            started=result.intended,
+            ended=now,
+            is_planned=result.level is Level.ATTEMPT,
+            aimed_at=aimed_at,
+        )
+        self._follow_up(name)
+
+    def record_no_result(self, name: str, level: Level, aimed_at: str | None, reason: str) -> None:
+        """Record that a probe is unobserved for this reason."""
+        self.policies.record_no_result(name, aimed_at, reason, monotonic(), is_planned=level is Level.ATTEMPT)
+        self._follow_up(name)
+
+    def _follow_up(self, name: str) -> None:
+        if name in self._journal or not self.policies.is_idle(name):
+            self._store(name)
+        if self.policies.next_due() < self._wakeup_at:
+            self._wakeup.set()
+
+    def _store(self, name: str) -> None:
+        state = self.policies.state(name, now := monotonic())
+        if state or name in self._journal:
+            self._journal.write(name, state, now, self._clock.wall(now))
+
+    def _path(self, ending: str) -> Path | None:
+        folder = self._config.spool.dir
+        return folder / f"{self._host}.{ending}" if folder else None
