@@ -84,7 +84,8 @@ class GateApi:
             return "monitoring is blind: the alarm engine gets nothing from the collector"
         observers = evaluator.versions.services.get(service, {})
         canaries = {observer.host for observer in observers if observer.source == CANARIES}
-        trusted = canaries - evaluator.observers.untrusted.keys()
+        settings = evaluator.config.inventory.services.get(service or "")
+        trusted = canaries if settings and settings.checks else canaries - evaluator.observers.untrusted.keys()
         if canaries and all(at - evaluator.observers.last_seen_at.get(host, 0.0) > BLIND_SECONDS for host in trusted):
             return "monitoring is blind: every canary of this service is silent or recused"
         running = {observer.host for observer in observers if not version or observer.version == version}

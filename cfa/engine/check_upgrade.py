@@ -73,6 +73,6 @@ def _alerts_of(
         if kind == "outage" and (target := monitor.results.get(key)):
             target.is_down, target.down_from, target.down_until = True, last_at, last_at
     for alert in alerts.values():
-        evaluator.checks.monitor(alert.service).update_scope(alert)
+        evaluator.checks.monitor(alert.service).votes.update_scope(alert)
         alert.scope = incident.scope if len(alerts) == 1 else alert.scope
     return sorted(alerts.values(), key=lambda alert: alert.service)

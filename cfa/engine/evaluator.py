@@ -6,8 +6,8 @@ closed. The attributes are described in :mod:`cfa.engine.evaluator_state`.
 
 A scope is a location of failures, such as a zone, a service or a table. The cube is the index of all scopes, and a
 ``node`` is a scope's number in it. The scan is the search for the narrowest scope that explains recent failures. A
-canary host that proves faulty itself is untrusted (``recused`` in JSON), and its results are ignored. The evaluator is
-"blind" while no canary reports at all.
+canary host that proves faulty itself is untrusted (``recused`` in JSON), and its probes of tables are ignored. The
+evaluator is "blind" while no canary reports at all.
 
 The evaluator never reads a clock: it takes the time from entries, actions and :meth:`Evaluator.tick`. The same inputs
 in the same order therefore give the same events with the same incident ids, and a replay from a snapshot after kill -9
@@ -49,7 +49,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.evidence import shared_threshold
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.subject import is_check, trusted_readings
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.observation import Vantage
@@ -96,9 +96,13 @@ class Evaluator(EvaluatorState):
             run("servers", self.servers.ingest, entry)
             run("servers", self.request_outcomes.ingest, entry)
             run(self.stalled_archive.key, self.stalled_archive.ingest, entry)
-        if entry.host not in self.observers.untrusted:
-            run("statistics", self.statistics.exclude, entry.excluded)
-            run("versions", self.versions.ingest, entry, self.at)
+        if entry.host in self.observers.untrusted:
+            readings, excluded = (
+                trusted_readings(each, host_is_recused=True) for each in (entry.readings, entry.excluded)
+            )
+            entry = replace(entry, readings=readings, excluded=excluded)
+        run("statistics", self.statistics.exclude, entry.excluded)
+        run("versions", self.versions.ingest, entry, self.at)
 
     def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
         """Add the alerts to the detectors' events, and the changes that mutes and time have brought."""
@@ -298,19 +302,17 @@ class Evaluator(EvaluatorState):
             self.failed_at = failed
 
     def _retract_host(self, host: str) -> None:
-        """Remove an untrusted host's results of the last minute from all statistics and open alerts."""
-        rows = self.statistics.attempts.rows()
+        """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts."""
+        rows = self.statistics.without_checks(self.statistics.attempts.rows())
         recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
         node = self.statistics.cube.node_index(("observer", (host,)))
         if node >= 0 and len(recent):
             # Results from before the host was last readmitted were either retracted then or never counted.
             counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
             self.statistics.retract(recent.compress(counted & self.statistics.cube.node_mask(node, recent["place"])))
-        self.statistics.rebuild_evidence(
-            self.observers.trusted_rows(self.statistics.cube, self.statistics.without_checks(recent))
-        )
-        self.checks.distrust(host)
-        self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
+        self.statistics.rebuild_evidence(self.observers.trusted_rows(self.statistics.cube, recent))
+        checked = {name for name, service in self.config.inventory.services.items() if service.checks}
+        self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS, keep=checked)
         self.canaries.forget_candidates()
         self.canaries.recount(self._build_context())
 
@@ -417,8 +419,7 @@ class Evaluator(EvaluatorState):
     def _evaluate_checks(self, entry: FeedEntry) -> list[IncidentEvent]:
         if entry.cut_off:
             return self.checks.retract(entry.cut_off, self.feed_at)
-        is_trusted_canary = entry.vantage is Vantage.CANARY and entry.host not in self.observers.untrusted
-        return self.checks.step(entry, self.feed_at) if is_trusted_canary else []
+        return self.checks.step(entry, self.feed_at) if entry.vantage is Vantage.CANARY else []
 
     def _run_simple_detector(
         self, detector: StalledArchiveDetector | EndpointTicketDetector[Any]

@@ -13,7 +13,6 @@ from typing import Any
 
 import msgspec
 
-from cfa.detectors.checks.monitor import MonitorState
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.store.alert import ProbeAlert
@@ -133,17 +132,33 @@ def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
     state = {name: {} for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet")} | state
     state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], max(state["heard_at"].values(), default=0.0)))
     if state["version"] <= 12:
-        _upgrade_returns(state["checks"])
+        state["checks"] = _upgrade_checks(state)
     state = state if state["version"] > 5 else _upgrade_from_v5(state)
     return state if state["version"] > 6 else _upgrade_from_v6(state)
 
 
-def _upgrade_returns(checks: dict[str, Any]) -> None:
-    """Count each outage that versions up to 12 mark with ``is_return`` as a first return."""
-    for monitor in checks.get("monitors", {}).values():
-        for alert in monitor[MonitorState.__struct_fields__.index("alerts")].values():
+def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
+    """Give each kind of alert its own state, which versions up to 12 keep in one row for each service."""
+    checks, monitors = state["checks"], {}
+    for name, row in checks.get("monitors", {}).items():
+        results, test, history, alerts, suspects, failures, recent_results, isolated, *late = row
+        for alert in alerts.values():
             if alert.get("is_return"):
                 alert["returns"] = {"since": alert["unbroken_since"] or alert["started_at"]}
+        monitors[name] = [
+            [results, history, suspects, failures],
+            [alerts.get("outage"), recent_results, *late],
+            [{alert["location"]: alert for alert in alerts.values() if alert["kind"] == "location"}],
+            [alerts.get("chronic"), test, isolated],
+        ]
+    hosts = dict(sorted(state["heard_at"].items(), key=lambda item: item[1]))
+    attendance = {
+        "reported_at": checks.get("reported_at") or max(hosts.values(), default=0.0),
+        "watched_since": checks.get("watched_since", 0.0),
+        "hosts": hosts,
+        "locations": {state["zones"][host]: at for host, at in hosts.items()},
+    }
+    return {**checks, "monitors": monitors, "attendance": attendance}
 
 
 def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:

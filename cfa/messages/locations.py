@@ -63,7 +63,7 @@ _WORDING = {
     FleetReason.UNTRUSTED: _Wording(
         "fails its self-check",
         "fail their self-checks",
-        "Results from there have been ignored",
+        "Its probes of DynamoDB tables have been ignored",
         "check the load and the network of the canary's machine",
         "trusted again",
     ),

@@ -7,7 +7,7 @@ from typing import Self
 
 from cfa.api.services.blips import is_blip
 from cfa.api.services.catalogue import ServiceCatalogue
-from cfa.detectors.checks.monitor import RECOVERY_REASONS
+from cfa.detectors.checks.alert import RECOVERY_REASONS
 from cfa.incidents.incident import Episode, Incident, outages_in
 from cfa.messages.titles import title_of
 from fivenines_core.model.inventory import Inventory

@@ -28,6 +28,7 @@ from cfa.statistics.evidence import SequentialTest
 from cfa.statistics.matrix import StatusMatrix
 from cfa.statistics.objective import Objective
 from cfa.statistics.windows import GOOD, KINDS, RESOLUTIONS, RollingWindows, sum_by_kind
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -59,7 +60,7 @@ def _by_bucket(groups: list[AttemptGroup]) -> dict[int, list[AttemptGroup]]:
 
 
 class CanaryStatistics:
-    """All statistics kept about canary results. Results from untrusted hosts go only into the recent attempts."""
+    """All statistics kept about canary results. An untrusted host's probes of tables go only into the recent attempts."""
 
     def __init__(self, config: CfaConfig) -> None:
         self.objective = Objective(config.objectives.default, config.objectives.tables)
@@ -101,11 +102,12 @@ class CanaryStatistics:
         for group in recent:
             self._record_attempts(group, entry, now)
         if not trusted:
-            return
+            groups = [group for group in groups if self.cube.is_check[group.path_index]]
         for start, members in _by_bucket(groups).items():
             self._add_to_windows(start, members)
-        self._update_matrix(entry, readings)
-        self._update_evidence([group for group in recent if not self.cube.is_check[group.path_index]], entry.host, now)
+        self._update_matrix(entry, readings, trusted=trusted)
+        if trusted:
+            self._update_evidence([each for each in recent if not self.cube.is_check[each.path_index]], entry.host, now)
 
     def without_checks(self, rows: Rows) -> Rows:
         """Return the rows about DynamoDB tables, without those of checks.
@@ -221,12 +223,12 @@ class CanaryStatistics:
                 np.add.at(counts.reshape(-1, KINDS)[:, kind], flat_indices, np.array(values).repeat(rows.shape[1]))
         return counts[:-1]  # the last row collected the NO_NODE padding
 
-    def _update_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
-        for reading in readings:
+    def _update_matrix(self, entry: FeedEntry, readings: list[Reading], *, trusted: bool) -> None:
+        for reading in (each for each in readings if trusted or is_check(each.series.operation)):
             series = reading.series
             cell = self._matrix_cell(series.zone, series.endpoint, str(series.operation), series.connection)
             self.matrix.add(cell, reading.at, (*sum_by_kind(reading.counts), 0), reading.latency)
-        for unobserved in entry.unobserved:
+        for unobserved in (each for each in entry.unobserved if trusted or is_check(each.operation)):
             cell = self._matrix_cell(entry.zone, unobserved.endpoint, str(unobserved.operation), unobserved.connection)
             self.matrix.add(cell, unobserved.at, (0, 0, 0, unobserved.count))
 

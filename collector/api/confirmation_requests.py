@@ -3,18 +3,19 @@
 A *cell* is one combination of endpoint, operation and connection type. A cell's first failure creates a
 :class:`ConfirmationRequest`. If the cell still fails ``AGAIN_SECONDS`` later, it gets another.
 
-Old failures create no request, and neither do failures seen by a host that has declared itself untrusted. Failed
+Old failures create no request, and neither do those of tables that an untrusted host has seen. Failed
 confirmation probes create none either, so one request never triggers another. The reasons are in
 ``docs/internals/decisions/0025-confirm-burst.md``.
 """
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.subject import is_check, trusted_readings
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Vantage
+from fivenines_core.wire.series import Reading
 
 AGAIN_SECONDS = 10.0
 OLD_SECONDS = 5.0
@@ -53,11 +54,12 @@ class ConfirmationBoard:
         """Create and return the confirmation requests for the failures in a batch received at ``at``."""
         if batch.health is not None:
             (self._untrusted_hosts.add if batch.health.recused else self._untrusted_hosts.discard)(batch.host)
-        if not self._per_minute or batch.host in self._untrusted_hosts:
+        if not self._per_minute:
             return ()
+        readings = trusted_readings(batch.readings, host_is_recused=batch.host in self._untrusted_hosts)
         requests = tuple(
             self._build_request(batch, failure, at)
-            for failure in _select_recent_failures(batch, at)
+            for failure in _select_recent_failures(readings, at)
             if self._pass_rate_limits(failure, at)
         )
         while self._recent and at - self._recent[0].at > OLD_SECONDS:
@@ -111,13 +113,13 @@ class ConfirmationBoard:
         return ConfirmationRequests(page[-1].number if len(pending) > PAGE_SIZE else self.last, page)
 
 
-def _select_recent_failures(batch: Batch, at: float) -> Iterator[Observation]:
-    """Yield the batch's recent failed canary attempts.
+def _select_recent_failures(readings: Iterable[Reading], at: float) -> Iterator[Observation]:
+    """Yield the recent failed canary attempts.
 
     Extra probes of a table are left out. Those of a check are not: one may be the first to find an outage, and each
     check's own rate limit bounds the requests that follow.
     """
-    for reading in batch.readings:
+    for reading in readings:
         series = reading.series
         if series.vantage is Vantage.CANARY and (series.level is Level.ATTEMPT or is_check(series.operation)):
             for failure in reading.failures:

@@ -15,6 +15,7 @@ from prometheus_client.registry import Collector
 
 from collector.export.totals import BOUNDS, CELL_LABELS, MISSED, MISSED_LABELS, NAMES, Cell, ExportTotals, cell_of
 from collector.ingest.submission import ScrapeSubmission, Submission
+from fivenines_core.model.subject import is_recused
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import Reading
@@ -54,7 +55,7 @@ class TotalsCollector(Collector):
         self.totals.add_unobserved(submission.zone, submission.unobserved)
         for reading in submission.readings:
             if reading.failures:
-                self._keep_exemplars(reading, recused=recused)
+                self._keep_exemplars(reading, recused=is_recused(reading.series, host_is_recused=recused))
 
     def _keep_exemplars(self, reading: Reading, *, recused: bool) -> None:
         cell = cell_of(reading.series, recused=recused)

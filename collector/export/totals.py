@@ -3,7 +3,7 @@
 Totals are kept per cell, which here means one set of label values. The labels include:
 
 * ``vantage``: the source of the counts (canary, customer or server).
-* ``recused``: true if the counts come from a canary host that failed its own health checks.
+* ``recused``: true for the probes of tables by a canary host that failed its own health checks.
 
 There are no labels for hosts, partitions, routers or storage nodes; only the collector's database has that detail. The
 level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds levels
@@ -15,6 +15,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from collector.ledger.health_spans import GAP_SECONDS
+from fivenines_core.model.subject import is_recused
 from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, CountVector, count_vector_of, merge
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Reading, Series, Unobserved
@@ -93,7 +94,7 @@ class ExportTotals:
     def add_readings(self, readings: Iterable[Reading], *, recused: bool, changed: ChangedKeys | None = None) -> None:
         """Add readings to their cells, noting the cells in ``changed`` if it is given."""
         for reading in readings:
-            cell = self._cell(reading.series, recused)
+            cell = self._cell(reading.series, is_recused(reading.series, host_is_recused=recused))
             self.cells[cell] = merge(self.cells.get(cell, EMPTY), count_vector_of(reading))
             if changed is not None:
                 changed.cells.add(cell)

@@ -111,7 +111,7 @@ class _Suspicion:
 
 
 class CutOffDetector:
-    """Follows the batches of trusted canary hosts. ``latest`` is the latest cut-off that was proven."""
+    """Follows the batches of the canary hosts. ``latest`` is the latest cut-off that was proven."""
 
     def __init__(self) -> None:
         self.latest: CutOff | None = None

@@ -2,14 +2,16 @@
 
 from typing import NamedTuple
 
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.own_faults import HOST_LAG, LATE
 
 BLIND_SECONDS = 60.0
 """A check whose probes were all lost for this long makes its host overloaded."""
 OVER_SECONDS = 120.0
-FORGET_SECONDS = 3600.0
-"""A check of which nothing is reported for this long may have been removed."""
+REMOVED_SECONDS = 3600.0
+"""A check of which nothing is reported for this long may have been removed, so it keeps no host overloaded."""
+FORGET_SECONDS = 32 * 86_400.0
 
 
 class _Losses(NamedTuple):
@@ -32,15 +34,17 @@ class Overloads:
         Times of arrival are used, so that one long pause, whose probes are all reported together, is no overload.
         """
         losses = self._losses.setdefault(batch.host, {})
-        if batch.health is None or not batch.health.recused:  # an untrusted host has a ticket of its own
-            for row in batch.unobserved:
-                if row.reason in (LATE, HOST_LAG):
-                    losses[row.endpoint] = _Losses(losses[row.endpoint].first if row.endpoint in losses else at, at)
+        is_recused = batch.health is not None and batch.health.recused  # its tables have a ticket of their own
+        for row in batch.unobserved:
+            if row.reason in (LATE, HOST_LAG) and (is_check(row.operation) or not is_recused):
+                losses[row.endpoint] = _Losses(losses[row.endpoint].first if row.endpoint in losses else at, at)
         for reading in batch.readings if losses else ():
             losses.pop(reading.series.endpoint or "", None)
         for check in [check for check, lost in losses.items() if at - lost.last > FORGET_SECONDS]:
             del losses[check]
-        if any(lost.last - lost.first >= BLIND_SECONDS for lost in losses.values()):
+        if any(
+            lost.last - lost.first >= BLIND_SECONDS and at - lost.last <= REMOVED_SECONDS for lost in losses.values()
+        ):
             self._blind_at[batch.host] = at
             return True
         if at - self._blind_at.get(batch.host, at) >= OVER_SECONDS:

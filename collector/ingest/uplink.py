@@ -154,11 +154,8 @@ class UplinkFilter:
         """Record a host's last batch before this process started, unless the host is known already."""
         self._hosts.setdefault(host, _Host(_Contact(last_batch_at, last_batch_at)))
 
-    def apply(self, batch: Batch, at: float, *, trusted: bool = True) -> Batch:
-        """Return the batch to store for one that arrived at ``at``: the same object, unless failures were replaced.
-
-        The results of a host that is not ``trusted`` are no evidence about other hosts.
-        """
+    def apply(self, batch: Batch, at: float) -> Batch:
+        """Return the batch to store for one that arrived at ``at``: the same object, unless failures were replaced."""
         is_canary = batch.readings[0].series.vantage is Vantage.CANARY if batch.readings else batch.health is not None
         if not is_canary:
             return batch
@@ -172,9 +169,8 @@ class UplinkFilter:
                 host.checks[reading.series.endpoint] = _CheckHistory()
                 self._history_count += 1
         batch = self._replace_failures(batch, at) if host.contact.silences or self.centre.latest else batch
-        if trusted:
-            self.centre.record_batch(batch, at)
-        for reading in batch.readings if trusted else ():
+        self.centre.record_batch(batch, at)
+        for reading in batch.readings:
             if reading.series.operation is OperationClass.CHECK:
                 host.checks[reading.series.endpoint].record(reading)
         return batch

@@ -25,6 +25,7 @@ from collector.ingest.uplink import UplinkFilter
 from collector.ledger.exclusion import Exclusion, select_excluded_readings
 from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
 from collector.ledger.pending import Admitted, Record
+from fivenines_core.model.subject import trusted_readings
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH, Batch
 from fivenines_core.wire.counts import collect, counts_of
@@ -76,7 +77,9 @@ class Intake:
         ``in_order`` means that the sender sends a batch only after all earlier ones were acknowledged.
         """
         if isinstance(submission, ScrapeSubmission):
-            entry, body = self._next_entry(submission, at, self._select_excluded(submission))
+            entry, body = self._next_entry(
+                submission, at, select_excluded_readings(self.exclusions, submission.readings)
+            )
             admitted.append((Record(entry.cursor, at, body, unobserved=submission.unobserved), entry))
             return Stored(entry.cursor)
         batch, points = (submission, ()) if isinstance(submission, Batch) else (submission.batch, submission.streams)
@@ -96,8 +99,9 @@ class Intake:
 
     def _accept(self, batch: Batch, points: tuple[LastPoint, ...], at: float, admitted: list[Admitted]) -> Stored:
         recused, span = self._judge_health(batch, at)
-        batch = self.uplink_filter.apply(batch, at, trusted=not recused)
-        entry, body = self._next_entry(batch, at, () if recused else self._select_excluded(batch))
+        batch = self.uplink_filter.apply(batch, at)
+        excluded = select_excluded_readings(self.exclusions, trusted_readings(batch.readings, host_is_recused=recused))
+        entry, body = self._next_entry(batch, at, excluded)
         seen = self.seen[batch.host, batch.boot]
         admitted.append((Record(entry.cursor, at, body, recused, batch.boot, seen, span, points=points), entry))
         if retraction := self.uplink_filter.centre.find_retraction():
@@ -124,9 +128,6 @@ class Intake:
         )
         return [(Record(entry.cursor, at, body), entry) for entry, body in entries]
 
-    def _select_excluded(self, submission: Submission) -> tuple[Reading, ...]:
-        return select_excluded_readings(self.exclusions, submission.readings)
-
     def _next_entry(self, submission: Submission, at: float, excluded: Sequence[Reading]) -> tuple[FeedEntry, bytes]:
         """Return the feed's next entry and its stored form."""
         self.newest = self.issued = self.issued + 1
@@ -135,7 +136,7 @@ class Intake:
         return entry, zlib.compress(codec.encode(entry), 1)
 
     def _judge_health(self, batch: Batch, at: float) -> tuple[bool, HealthSpanRow | None]:
-        """Return whether the host's readings are untrusted, and the span to store for its health report.
+        """Return whether the host's probes of tables are untrusted, and the span to store for its health report.
 
         Without a report, the host's previous one holds for a minute.
         """

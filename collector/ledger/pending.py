@@ -12,6 +12,7 @@ from collector.ingest.sequence import Ranges
 from collector.ingest.submission import LastPoint
 from collector.ingest.uplink import NO_UPLINK
 from collector.ledger.health_spans import HealthSpanRow
+from fivenines_core.model.subject import is_recused
 from fivenines_core.wire import codec
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
 from fivenines_core.wire.interval import interval_of
@@ -93,9 +94,10 @@ class Pending:
         if self.first_at is None:
             self.first_at = record.at
         for reading in entry.readings:
-            self._add_counts(reading, record.recused)
+            recused = is_recused(reading.series, host_is_recused=record.recused)
+            self._add_counts(reading, recused)
             if reading.failures and record.boot is not None:
-                self._add_failures(reading, record)
+                self._add_failures(reading, record.at, recused)
         self.add_unobserved(entry.host, entry.zone, (*entry.unobserved, *record.unobserved))
         if record.boot is not None:
             self.senders[entry.host, record.boot] = (record.seen, record.at)
@@ -140,12 +142,12 @@ class Pending:
             if count:
                 vector[column] += count
 
-    def _add_failures(self, reading: Reading, record: Record) -> None:
+    def _add_failures(self, reading: Reading, at: float, recused: bool) -> None:
         series = reading.series
         for failure in reading.failures:
             if failure.outcome is not Outcome.SUCCESS:  # a success is listed only if it carries a warning
                 body = codec.encode(failure)
-                row = (failure.at, series.host, series.zone, series.vantage, record.at, record.recused, body)
+                row = (failure.at, series.host, series.zone, series.vantage, at, recused, body)
                 self.failures.append(row)
                 self._failure_bytes += len(body) + _ROW_OVERHEAD_BYTES
 

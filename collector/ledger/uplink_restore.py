@@ -39,7 +39,7 @@ def _replay(database: sqlite3.Connection, newest_at: float) -> UplinkFilter:
             readings=entry.readings,
             health=health,
         )
-        uplink_filter.apply(batch, entry.received_at, trusted=not (health and health.recused))
+        uplink_filter.apply(batch, entry.received_at)
     query = "SELECT host, max(last_at) AS at FROM senders GROUP BY host ORDER BY at DESC LIMIT ?"
     for host, last_batch_at in database.execute(query, (HOSTS_MAX // 2,)):
         uplink_filter.restore_contact(host, last_batch_at)

@@ -46,6 +46,7 @@ def build_inventory(
             address_count=check.address_count,
             request=check.request_summary,
             locations=check.locations or (),
+            has_limited_retries=check.may_write or check.retries is not None or not canary.close_probes_per_second,
         )
     joined = tuple(name for name in joined if name not in canary.zones)
     hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)

@@ -21,7 +21,8 @@ class MonitoredCheck:
     Each canary host probes each of its ``address_count`` configured addresses once per ``interval_seconds``. A check
     without configured addresses counts as one, however many its host name resolves to. ``request`` describes it
     without secrets, as its failures do: ``POST https://shop.example/orders``. ``locations`` are those that its
-    ``from`` names, whether they exist or not; empty means all.
+    ``from`` names, whether they exist or not; empty means all. With ``has_limited_retries``, as for a check that
+    writes, no retry may follow a good result.
     """
 
     id: str
@@ -30,6 +31,7 @@ class MonitoredCheck:
     address_count: int = 1
     request: str = ""
     locations: tuple[str, ...] = ()
+    has_limited_retries: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,7 +7,7 @@ as ``router``.
 from typing import NamedTuple
 
 from fivenines_core.wire.observation import OperationClass
-from fivenines_core.wire.series import Series
+from fivenines_core.wire.series import Reading, Series
 
 
 class Subject(NamedTuple):
@@ -27,6 +27,16 @@ class Subject(NamedTuple):
 def is_check(operation: str) -> bool:
     """Return whether a stored operation is that of a check, rather than a request to a DynamoDB table."""
     return operation == OperationClass.CHECK
+
+
+def is_recused(series: Series, *, host_is_recused: bool) -> bool:
+    """Return whether a series' counts are set aside. A canary has judged each result of a check by itself."""
+    return host_is_recused and not is_check(series.operation)
+
+
+def trusted_readings(readings: tuple[Reading, ...], *, host_is_recused: bool) -> tuple[Reading, ...]:
+    """Return those of a host's readings that are not set aside."""
+    return tuple(each for each in readings if is_check(each.series.operation)) if host_is_recused else readings
 
 
 def service_of(table: str, operation: str) -> str | None:

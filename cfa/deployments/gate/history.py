@@ -9,6 +9,7 @@ column``.
 from array import array
 from bisect import bisect_left
 from collections import defaultdict
+from collections.abc import Container
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -112,9 +113,9 @@ class VersionHistory:
             if not observers:
                 del self.services[service]
 
-    def retract(self, host: str, since: float) -> None:
-        """Drop a canary host's counts from ``since`` on, because it is no longer trusted."""
-        for observers in self.services.values():
+    def retract(self, host: str, since: float, keep: Container[str | None] = ()) -> None:
+        """Drop a canary host's counts from ``since`` on, except for some services, because it is no longer trusted."""
+        for observers in (observers for name, observers in self.services.items() if name not in keep):
             for observer, cells in observers.items():
                 if observer.host == host:
                     del cells[_position(cells, int(since // SLOT_SECONDS)) :]

@@ -13,14 +13,17 @@ from typing import Literal
 import msgspec
 
 from cfa.incidents.flapping import Returns
-from cfa.incidents.incident import FailureExample, Severity, Span
+from cfa.incidents.incident import LEARNED_LATE, FailureExample, Severity, Span
+from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.series import CutOff
 
 AlertKind = Literal["outage", "chronic", "location"]
 TargetKey = tuple[str, str]
 """A check and an address. The address is empty if the check has only one, or if its name did not resolve."""
 
-RECOVERY_SECONDS = 10.0
+RECOVERED, BLIP = "recovered", "blip"
+RECOVERY_REASONS = (RECOVERED, BLIP, LEARNED_LATE)
+"""The reasons for an alert's end that mean that the service is up again."""
 MAX_EXAMPLES = 5
 MAX_ENDPOINTS = 64
 
@@ -34,7 +37,7 @@ class AlertState(StrEnum):
 
 
 class Signal(StrEnum):
-    """An input of the state machine. RECOVERED means up for the alert's whole ``recovery_seconds``."""
+    """An input of the state machine. RECOVERED means confirmed up, and for the alert's ``recovery_seconds``."""
 
     DOWN = "down"
     UP = "up"
@@ -55,7 +58,7 @@ TRANSITIONS: MappingProxyType[tuple[AlertState, Signal], AlertState] = MappingPr
 
 
 class Failure(msgspec.Struct, frozen=True):
-    """One failed probe. ``is_planned`` is false for a retry."""
+    """One failed probe, which took ``seconds``. ``is_planned`` is false for a retry."""
 
     target: TargetKey
     location: str
@@ -63,6 +66,7 @@ class Failure(msgspec.Struct, frozen=True):
     is_wrong_response: bool
     phase: str | None
     example: FailureExample
+    seconds: float = 0.0
 
 
 class AlertCounts(msgspec.Struct):
@@ -174,7 +178,7 @@ class Alert(msgspec.Struct, kw_only=True):
     @property
     def key(self) -> str:
         """The name of the alert among those of its service."""
-        return alert_key(self.kind, self.location)
+        return f"{self.kind}/{self.location}" if self.location else self.kind
 
     def began_in(self, cut_off: CutOff) -> bool:
         """Return whether it began with failures of a centre that was cut off."""
@@ -198,7 +202,16 @@ class Alert(msgspec.Struct, kw_only=True):
         self.state = TRANSITIONS.get((self.state, signal), self.state)
         self.has_fired |= self.state is AlertState.FIRING
 
+    def fire(self, reason: str) -> None:
+        """Make it notify."""
+        self.reason = reason
+        self.signal(Signal.DUE)
 
-def alert_key(kind: AlertKind, location: str = "") -> str:
-    """Return the name of an alert among those of its service."""
-    return f"{kind}/{location}" if location else kind
+    def end(self, signal: Signal, up_since: float, reason: str) -> None:
+        """End it, because the service has been up since then."""
+        self.signal(signal)
+        self.ended_at, self.end_reason, self.is_failing = up_since, reason, False
+
+    def close(self, reason: str, at: float) -> None:
+        """End it without a good result."""
+        self.state, self.ended_at, self.end_reason, self.is_failing = AlertState.HEALTHY, at, reason, False

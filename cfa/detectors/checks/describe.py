@@ -5,8 +5,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Literal
 
-from cfa.detectors.checks.alert import MAX_EXAMPLES, Alert, AlertState
-from cfa.detectors.checks.monitor import RECOVERED, RECOVERY_REASONS
+from cfa.detectors.checks.alert import MAX_EXAMPLES, RECOVERED, RECOVERY_REASONS, Alert, AlertState
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.store.finding import FailureBreakdown, classify_failure
 from cfa.detectors.store.recovery import failure_ratio_upper_bound

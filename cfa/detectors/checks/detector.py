@@ -7,12 +7,14 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.detectors.checks.alert import Alert, Failure
+from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.describe import IncidentWriter
 from cfa.detectors.checks.groups import GroupsState, IncidentGroups
 from cfa.detectors.checks.journey_runs import JourneyRuns
-from cfa.detectors.checks.monitor import Environment, MonitorState, ServiceMonitor
+from cfa.detectors.checks.monitor import MonitorState, ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
+from cfa.detectors.checks.votes import Environment
 from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
@@ -30,17 +32,14 @@ SECONDS_PER_MONITOR, MAX_EVALUATION_SECONDS = 0.002, 2.0
 An alert that fires or ends does not wait for it.
 """
 PRUNE_SECONDS = 600.0
-FEED_GAP_SECONDS = 5.0
-"""Canaries report every second, so a longer silence means that they or the collector were away."""
 
 
 class _StoredState(msgspec.Struct):
     monitors: dict[str, MonitorState] = {}
     groups: GroupsState = msgspec.field(default_factory=GroupsState)
-    reported_at: float = 0.0
+    attendance: Attendance = msgspec.field(default_factory=Attendance)
     evaluated_at: float = 0.0
     pruned_at: float = 0.0
-    watched_since: float = 0.0
 
 
 class CheckDetector:
@@ -67,7 +66,7 @@ class CheckDetector:
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
         """The monitors that are not quiet."""
-        self._reported_at = self._evaluated_at = self._pruned_at = 0.0
+        self._evaluated_at = self._pruned_at = 0.0
 
     def monitor(self, name: str) -> ServiceMonitor:
         """Return a service's monitor, creating it if it is new."""
@@ -83,10 +82,8 @@ class CheckDetector:
         return monitor
 
     def step(self, entry: FeedEntry, at: float) -> list[IncidentEvent]:
-        """Apply the entry of a trusted canary host, and return the resulting incident events."""
-        if at - self._reported_at > FEED_GAP_SECONDS:
-            self._environment.watched_since = at if self._reported_at else 0.0
-        self._reported_at = at
+        """Apply the entry of a canary host, and return the resulting incident events."""
+        self._environment.attendance.record_report(entry.host, entry.zone, at)
         readings, has_failures = entry.readings, any(reading.failures for reading in entry.readings)
         has_news = False
         for reading in sorted(readings, key=lambda reading: reading.at) if has_failures else readings:
@@ -96,7 +93,7 @@ class CheckDetector:
                     self._ingest(monitor, subject, reading, entry.host, at)
                 except Exception as error:  # noqa: BLE001 -- the barrier reports it
                     self.faults.handle(f"service {subject.service}", error)
-                has_news = has_news or monitor.has_fired or bool(monitor.ended)
+                has_news = has_news or (subject.service in self._active and monitor.has_news)
         if at - self._pruned_at >= PRUNE_SECONDS:
             self._prune(at)
             has_news = True
@@ -125,7 +122,7 @@ class CheckDetector:
         for name in sorted(self._active):
             monitor = self._active[name]
             ended += monitor.ended
-            monitor.ended, monitor.has_fired = [], False
+            monitor.ended = []
             if monitor.is_quiet:
                 del self._active[name]
         return self.groups.evaluate(self._alerts(), ended, at)
@@ -133,17 +130,18 @@ class CheckDetector:
     def _prune(self, at: float) -> None:
         self._pruned_at = at
         self.groups.prune(at)
+        self._environment.attendance.forget_silent()
         for monitor in self._monitors.values():
             monitor.prune(at)
         self._monitors = {
-            name: monitor for name, monitor in self._monitors.items() if monitor.state.checks or name in self._active
+            name: monitor for name, monitor in self._monitors.items() if monitor.results.checks or name in self._active
         }
 
     def _still_healthy(self, alert: Alert) -> StillHealthy:
         monitor = self._monitors.get(alert.service)
         if monitor is None:
             return StillHealthy()
-        return monitor.results.still_healthy(alert.targets, alert.started_at, self._reported_at)
+        return monitor.results.still_healthy(alert.targets, alert.started_at, self._environment.attendance.reported_at)
 
     def _healthy_at(self, alert: Alert) -> float:
         """Return the latest good result of a failing target from before the alert began, or 0 if there is none."""
@@ -152,12 +150,7 @@ class CheckDetector:
         return min(alert.started_at, max((vote.good_at for vote in votes), default=0.0))
 
     def _alerts(self) -> list[Alert]:
-        return [alert for name in sorted(self._active) for alert in self._active[name].state.alerts.values()]
-
-    def distrust(self, host: str) -> None:
-        """Stop counting the failures of a canary host that is no longer trusted."""
-        for monitor in self._active.values():
-            monitor.distrust(host)
+        return [alert for name in sorted(self._active) for alert in self._active[name].alerts]
 
     def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
         """Undo what a centre without a network caused, and announce at once what the other locations saw instead."""
@@ -192,7 +185,7 @@ class CheckDetector:
 
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident fails now, as shown by a probe that started ``since`` then."""
-        alerts = self._active[service].state.alerts.values() if service in self._active else ()
+        alerts = self._active[service].alerts if service in self._active else ()
         return any(
             alert.incident_id == incident.id and alert.is_failing and alert.counts.last_failure_at >= since
             for alert in alerts
@@ -201,7 +194,7 @@ class CheckDetector:
     def is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether recent probes show a service's outage. One whose locations are silent explains no other."""
         monitor = self.monitor(service)
-        checks = [check for alert in monitor.state.alerts.values() for check, _ in alert.targets]
+        checks = [check for alert in monitor.alerts for check, _ in alert.targets]
         oldest = at - max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
         return self.is_failing(incident, service, oldest)
 
@@ -213,24 +206,15 @@ class CheckDetector:
         """Return the state to store in a snapshot."""
         monitors = {name: monitor.stored() for name, monitor in self._monitors.items()}
         return _StoredState(
-            monitors,
-            self.groups.state,
-            self._reported_at,
-            self._evaluated_at,
-            self._pruned_at,
-            self._environment.watched_since,
+            monitors, self.groups.state, self._environment.attendance, self._evaluated_at, self._pruned_at
         )
 
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
         stored = msgspec.convert(state, _StoredState)
         self._monitors, self._active, self.groups.state = {}, {}, stored.groups
-        self._reported_at, self._evaluated_at, self._pruned_at = (
-            stored.reported_at,
-            stored.evaluated_at,
-            stored.pruned_at,
-        )
-        self._environment.watched_since = stored.watched_since
+        self._evaluated_at, self._pruned_at = stored.evaluated_at, stored.pruned_at
+        self._environment.attendance = stored.attendance
         for name, monitor_state in stored.monitors.items():
             self._add_monitor(name, monitor_state)
 
@@ -272,4 +256,5 @@ def _to_failure(subject: Subject, observation: Observation, host: str, now: floa
         steps=decode_steps(attributes.get(STEPS, "")) or None,
     )
     is_wrong, phase = observation.outcome is Outcome.WRONG_ANSWER, observation.phase and str(observation.phase)
-    return Failure((subject.check, subject.address or ""), subject.location, is_planned, is_wrong, phase, example)
+    target, seconds = (subject.check, subject.address or ""), min(observation.total_ms / 1000, now - example.at)
+    return Failure(target, subject.location, is_planned, is_wrong, phase, example, seconds)

@@ -4,8 +4,7 @@ from dataclasses import replace
 
 import msgspec
 
-from cfa.detectors.checks.alert import Alert, AlertState
-from cfa.detectors.checks.monitor import RECOVERED
+from cfa.detectors.checks.alert import RECOVERED, Alert, AlertState
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import append_event, as_false_alarm, close_incident
 from fivenines_core.wire.series import CutOff

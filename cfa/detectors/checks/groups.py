@@ -10,10 +10,9 @@ from dataclasses import replace
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
-from cfa.detectors.checks.alert import Alert, AlertState
+from cfa.detectors.checks.alert import BLIP, RECOVERED, RECOVERY_REASONS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service, plain_details
 from cfa.detectors.checks.false_alarm import earlier_outage, without_false_parts
-from cfa.detectors.checks.monitor import BLIP, RECOVERED, RECOVERY_REASONS
 from cfa.incidents.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
 from cfa.incidents.incident import CENTRE_CUT_OFF, LEARNED_LATE, AffectedService, EventName, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (

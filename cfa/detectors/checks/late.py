@@ -4,19 +4,24 @@ Spools arrive one location after another, so the latest votes say nothing about 
 failures are kept until the others have caught up, and the locations then vote on each moment.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from math import inf
 from typing import NamedTuple
 
 import msgspec
 
-from cfa.detectors.checks.alert import Alert, AlertCounts, Failure, TargetKey
+from cfa.detectors.checks.alert import BLIP, Alert, AlertCounts, Failure, TargetKey
 from cfa.detectors.checks.results import ServiceResults
 from cfa.detectors.checks.target import Target, Timing, locations_needed
+from cfa.detectors.checks.votes import ServiceVotes
+from cfa.incidents.incident import LEARNED_LATE
+from fivenines_core.wire.series import CutOff
 
 WAIT_SECONDS = 60.0
 """The longest wait for another location's spool, after the latest late failure has arrived."""
 MAX_RUNS = 500
+HINDSIGHT_SECONDS = 600.0
+"""For this long, late results that a known outage covers are kept, because that one may prove to be a false alarm."""
 
 
 class FailureRun(msgspec.Struct):
@@ -41,6 +46,20 @@ class LateOutage(NamedTuple):
     proven_until: float
     ended_at: float
     runs: tuple[FailureRun, ...]
+
+    def is_blip(self, votes: ServiceVotes, now: float) -> bool:
+        """Return whether it was too short for a page."""
+        return self.proven_until - self.started_at < votes.wait(now)[0]
+
+    def is_known(self, votes: ServiceVotes, alert: Alert | None, now: float) -> bool:
+        """Return whether the open alert or a recorded outage covers it."""
+        if self.ended_at == inf:
+            return alert is not None
+        return (
+            (alert is not None and alert.started_at < self.ended_at)
+            or votes.history.was_announced(self.started_at, self.ended_at)
+            or (self.is_blip(votes, now) and self.started_at < votes.history.recorded_until)
+        )
 
     def as_alert(self, service: str, end_reason: str) -> Alert:
         """Return the outage as an alert that has ended."""
@@ -94,6 +113,23 @@ class LateResults(msgspec.Struct):
             if (target := results.get(run.target))
             for vote in target.votes.values()
         )
+
+    def settle(self, votes: ServiceVotes, alert: Alert | None, now: float) -> Iterator[Alert]:
+        """Yield the finished outages that are not known yet, and keep only the runs that may still matter."""
+        kept: list[FailureRun] = []
+        for outage in self.outages(votes.results, votes.service.quorum):
+            is_known = outage.is_known(votes, alert, now)
+            if not is_known and outage.ended_at < inf:
+                yield outage.as_alert(votes.service.name, BLIP if outage.is_blip(votes, now) else LEARNED_LATE)
+            elif not is_known or now - self.arrived_at < HINDSIGHT_SECONDS:
+                kept += [run for run in outage.runs if run not in kept]
+        self.runs = kept
+
+    def retract(self, locations: Container[str], cut_off: CutOff) -> None:
+        """Forget the runs that began at these locations while they were cut off."""
+        self.runs = [
+            run for run in self.runs if not (run.location in locations and cut_off.since <= run.since < cut_off.until)
+        ]
 
     def outages(self, results: ServiceResults, quorum: int | None) -> list[LateOutage]:
         """Return the outages in order. Those of several targets that overlap are one."""

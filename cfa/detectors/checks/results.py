@@ -1,6 +1,6 @@
 """Keep the latest results of one service's checks, by check, address and location (pure)."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Literal, NamedTuple
 
 import msgspec
@@ -21,10 +21,14 @@ FailureEffect = Literal["starts_run", "continues_run", "outvoted"]
 
 
 class CheckResults(msgspec.Struct, array_like=True):
-    """The targets of one check by address, and its count of successes at all of them."""
+    """The targets of one check by address, and its count of successes at all of them.
+
+    While it fails, ``failure_seconds`` is how long its latest failed probe took.
+    """
 
     targets: dict[str, Target] = {}
     successes: int = 0
+    failure_seconds: float = 0.0
 
 
 class StillHealthy(NamedTuple):
@@ -43,26 +47,34 @@ class ServiceResults:
     """A view of one service's stored results together with its settings."""
 
     def __init__(self, service: MonitoredService, checks: dict[str, CheckResults]) -> None:
-        self._service, self._checks = service, checks
+        self._service, self.checks = service, checks
 
     def get(self, key: TargetKey) -> Target | None:
         """Return a target, or None if it has no results."""
-        check = self._checks.get(key[0])
+        check = self.checks.get(key[0])
         return check.targets.get(key[1]) if check else None
 
     def targets(self) -> Iterator[tuple[TargetKey, Target]]:
         """Yield all targets with their keys."""
         return (
             ((name, address), target)
-            for name, check in self._checks.items()
+            for name, check in self.checks.items()
             for address, target in check.targets.items()
         )
 
     def timing(self, check: str) -> Timing:
-        """Return the timing of a check's targets. Addresses that come from DNS share the check's probes in turn."""
-        settings = self._service.checks.get(check, UNLISTED_CHECK)
-        turns = len(self._checks[check].targets) if settings.address_count == 1 and check in self._checks else 1
-        return Timing(settings.interval_seconds * max(1, turns), settings.timeout_seconds)
+        """Return the timing of a check's targets.
+
+        Addresses that come from DNS share the check's probes in turn. A canary that stalls extends the timeout.
+        """
+        settings, results = self._service.checks.get(check, UNLISTED_CHECK), self.checks.get(check) or CheckResults()
+        turns = max(1, len(results.targets)) if settings.address_count == 1 else 1
+        timeout = max(settings.timeout_seconds, results.failure_seconds)
+        return Timing(settings.interval_seconds * turns, timeout, settings.has_limited_retries)
+
+    def record_duration(self, check: str, seconds: float) -> None:
+        """Record how long a check's latest failure took; 0 once it is healthy."""
+        self.checks[check].failure_seconds = seconds
 
     def record_successes(self, subject: Subject, host: str, second: float, count: int) -> None:
         """Record successes whose probes started in this whole second."""
@@ -75,13 +87,15 @@ class ServiceResults:
         self._prepare(vote, subject.check, host, second)
         vote.record_success(second)
 
-    def record_failure(self, subject: Subject, host: str, at: float) -> FailureEffect:
+    def record_failure(
+        self, subject: Subject, host: str, at: float, is_living: Callable[[str], bool] = bool
+    ) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote."""
         vote, timing = self._target(subject, host, at, 0).vote_of(subject.location, host), self.timing(subject.check)
         if vote.hosts or vote.host != host:
             own = vote.member(host, at, timing)
             own.record_failure(at, timing)
-            if vote.outvotes(own, timing):
+            if vote.outvotes(own, timing, is_living):
                 return "outvoted"
         was_down = vote.is_down
         self._prepare(vote, subject.check, host, at)
@@ -95,9 +109,9 @@ class ServiceResults:
             vote.resumed_at = at
 
     def _target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
-        check = self._checks.get(subject.check)
+        check = self.checks.get(subject.check)
         if check is None:
-            check = self._checks[subject.check] = CheckResults()
+            check = self.checks[subject.check] = CheckResults()
         target = check.targets.get(subject.address or "")
         if target is None:
             target = check.targets[subject.address or ""] = Target()
@@ -109,16 +123,16 @@ class ServiceResults:
 
     def is_retired(self, key: TargetKey, at: float) -> bool:
         """Return whether the check has moved on to other addresses."""
-        check = self._checks[key[0]]
+        check = self.checks[key[0]]
         target = check.targets[key[1]]
         rounds = (check.successes - target.check_successes) / (len(check.targets) * max(1, len(target.votes)))
         return rounds >= ROUNDS_UNTIL_RETIRED and at - target.last_at > self.timing(key[0]).unknown_seconds
 
     def drop(self, key: TargetKey) -> None:
         """Forget a target."""
-        del self._checks[key[0]].targets[key[1]]
-        if not self._checks[key[0]].targets:
-            del self._checks[key[0]]
+        del self.checks[key[0]].targets[key[1]]
+        if not self.checks[key[0]].targets:
+            del self.checks[key[0]]
 
     def forget_votes(self, is_gone: IsGone) -> None:
         """Forget the results of the locations that no longer run a check."""
@@ -127,7 +141,7 @@ class ServiceResults:
 
     def still_healthy(self, failing: Collection[TargetKey], since: float, now: float) -> StillHealthy:
         """Return what is known to work besides the ``failing`` targets. Only a current success since then shows that."""
-        oldest = max(since, now - max((self.timing(check).unknown_seconds for check in self._checks), default=0.0))
+        oldest = max(since, now - max((self.timing(check).unknown_seconds for check in self.checks), default=0.0))
 
         def works(votes: Collection[Vote]) -> bool:
             return any(vote.good_at >= oldest for vote in votes) and all(vote.failed_at < since for vote in votes)
@@ -150,14 +164,14 @@ class ServiceResults:
         targets = {
             key: target
             for key, target in self.targets()
-            if key[1] or key in failing or len(self._checks[key[0]].targets) == 1
+            if key[1] or key in failing or len(self.checks[key[0]].targets) == 1
         }
         failed_zones = {targets[key].zone for key in failing if key in targets}
         failed_checks, failed_addresses = {check for check, _ in failing}, {address for _, address in failing}
         zone = (
             failed_zones.pop() if len(failed_zones) == 1 < len({target.zone for target in targets.values()}) else None
         )
-        check = min(failed_checks) if len(failed_checks) == 1 < len({*self._checks, *self._service.checks}) else None
+        check = min(failed_checks) if len(failed_checks) == 1 < len({*self.checks, *self._service.checks}) else None
         if zone:
             return {"zone": zone, "endpoint": check} if check else {"zone": zone, "service": self._service.name}
         if len(failed_addresses) == 1 < len({address for _, address in targets}) and min(failed_addresses):

@@ -2,6 +2,8 @@
 
 from typing import Literal, NamedTuple
 
+from cfa.detectors.checks.alert import Alert
+from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.model.page_after import PageAfterReason
 
 
@@ -20,3 +22,27 @@ class ServiceStatus(NamedTuple):
     page_after_seconds: float
     page_after_reason: PageAfterReason
     has_recent_result: bool = True
+
+
+def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceStatus:
+    """Return the state of a service with these votes and this outage alert."""
+    is_known, last_result_at = False, 0.0
+    for name, check in votes.results.checks.items():
+        proven_at = 0.0
+        for target in check.targets.values():
+            for vote in target.votes.values():
+                last_result_at = max(last_result_at, vote.good_at, vote.failed_at)
+                # Without an alert, only a good result shows health: a single failure proves nothing either way.
+                proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
+        if not is_known and at - proven_at <= votes.results.timing(name).unknown_seconds:
+            is_known = not votes.environment.is_removed(name, proven_at)
+    is_firing, (seconds, reason) = outage is not None and outage.has_fired, votes.wait(at)
+    return ServiceStatus(
+        state="firing" if is_firing else "unknown" if not is_known else "pending" if outage else "healthy",
+        since=outage.started_at if outage else None,
+        down_seconds=votes.history.downtime(at) if outage else 0.0,
+        last_result_at=last_result_at or None,
+        page_after_seconds=seconds,
+        page_after_reason=reason,
+        has_recent_result=is_known,
+    )

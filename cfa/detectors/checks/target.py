@@ -1,31 +1,35 @@
 """Decide from the locations' latest results whether one check at one address, a *target*, is down (pure).
 
-Each location has one vote, its latest result, which holds until the next one or until it is too old. Results are
-ordered by the time at which their probes started. Failures carry exact times, but successes only their whole second,
-so a second with both counts as neither up nor down. If the hosts of one location disagree, the one that succeeds has
-the vote: it shows that the location can reach the target.
+Each location has one vote, its latest result, which holds until the next one. It lapses while the location is silent,
+and when the next result is overdue. Results are ordered by the time at which their probes started. Failures carry exact
+times, but successes only their whole second, so a second with both counts as neither up nor down. If the hosts of one
+location disagree, the one that succeeds has the vote: it shows that the location can reach the target.
 """
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from math import floor
 
 import msgspec
 
+from cfa.detectors.checks.attendance import Attendance
+from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.series import CutOff
 
 GRACE_SECONDS = 3.0
 """The time that a result may take from the end of its probe to the alarm engine."""
-RECONNECT_SECONDS = 15.0
-"""The time that canaries get to report again after the collector or the alarm engine was away."""
 
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """The time between two probes of a target from one location, and the timeout of each."""
+    """The time between two probes of a target from one location, and the timeout of each.
+
+    With ``has_limited_retries``, a good result may be the last one until the next planned probe.
+    """
 
     interval_seconds: float
     timeout_seconds: float
+    has_limited_retries: bool = False
 
     @property
     def overdue_seconds(self) -> float:
@@ -74,6 +78,23 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         """The results of each of the location's hosts."""
         return self.hosts.values() if self.hosts else (self,)
 
+    def holds(self, timing: Timing, at: float) -> bool:
+        """Return whether the vote is recent enough. A location that cannot probe must not outvote one that fails."""
+        return at - self.last_at <= (timing.unknown_seconds if self.is_down else timing.overdue_seconds)
+
+    def is_confirmed_up(self, timing: Timing, at: float) -> bool:
+        """Return whether a second good result, from a probe that started ten seconds later, has followed the first.
+
+        The canary reports it only after the probes between the two have ended. With limited retries one good result is
+        enough, once the retry that may have followed it would have timed out.
+        """
+        if not (self.is_up and self.holds(timing, at)):
+            return False
+        if not self.failed_at or self.good_at - self.up_since >= RECOVERY_SECONDS:
+            return True
+        retry_ended_at = self.up_since + RECOVERY_SECONDS + timing.timeout_seconds + GRACE_SECONDS
+        return timing.has_limited_retries and at >= retry_ended_at
+
     def member(self, host: str, at: float, timing: Timing) -> "Vote":
         """Return a host's own results, to record one of this time in them. Hosts that have gone are forgotten."""
         hosts = self.hosts or {self.host: msgspec.structs.replace(self)}
@@ -84,10 +105,11 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         self.hosts = hosts if len(hosts) > 1 else None
         return own
 
-    def outvotes(self, failing: "Vote", timing: Timing) -> bool:
-        """Return whether another host has succeeded since this one began to fail, and is not overdue."""
+    def outvotes(self, failing: "Vote", timing: Timing, is_living: Callable[[str], bool]) -> bool:
+        """Return whether another living host has succeeded since this one began to fail, and is not overdue."""
         since = max(failing.failing_since, failing.failed_at - timing.overdue_seconds)
-        return any(other is not failing and other.is_up and other.good_at > since for other in self.members)
+        others = (other for other in self.members if other is not failing and is_living(other.host))
+        return any(other.is_up and other.good_at > since for other in others)
 
     def record_success(self, second: float) -> None:
         """Record a success whose probe started in this whole second."""
@@ -111,7 +133,8 @@ class Target(msgspec.Struct, array_like=True):
 
     ``is_down`` becomes true when enough locations have failed twice in a row, and false only through a good result.
     ``down_from`` and ``down_until`` are the starts of the first and last probe that prove the latest outage.
-    ``up_since`` is None unless the target is up. ``voters`` is the number of locations with a recent result.
+    ``up_since`` is None unless the target is up. ``voters`` is the number of locations whose vote holds.
+    ``is_confirmed_up`` means that enough of them have a second good result, so that an alert may resolve.
     ``check_successes`` is the check's count of successes, at any address, when this target had its latest result.
     """
 
@@ -123,11 +146,21 @@ class Target(msgspec.Struct, array_like=True):
     up_since: float | None = None
     voters: int = 0
     check_successes: int = 0
+    is_confirmed_up: bool = False
 
     @property
     def last_at(self) -> float:
         """The time of the latest result from any location."""
         return max((vote.last_at for vote in self.votes.values()), default=0.0)
+
+    @property
+    def is_undecided(self) -> bool:
+        """True if it has votes but is not up: it is down, or has just failed."""
+        return self.up_since is None and self.voters > 0
+
+    def has_recovered(self, seconds: float, now: float) -> bool:
+        """Return whether it is confirmed up, and has been up for this long."""
+        return self.is_confirmed_up and self.up_since is not None and now - self.up_since >= seconds
 
     def is_up_with(self, location: str, second: float) -> bool:
         """Return whether the target is up, and a location's success in this second only repeats its vote."""
@@ -156,17 +189,15 @@ class Target(msgspec.Struct, array_like=True):
             self.is_down, self.down_from, self.down_until = False, 0.0, 0.0
         return bool(votes)
 
-    def evaluate(self, at: float, timing: Timing, quorum: int | None, watched_since: float) -> None:
-        """Count the votes as of ``at``. ``watched_since`` is the end of the latest gap in the feed."""
-        is_reconnecting = 0 <= at - watched_since < RECONNECT_SECONDS
-        # A good result that is overdue does not outvote a failure: its canary may be dead.
+    def evaluate(self, at: float, timing: Timing, quorum: int | None, attendance: Attendance) -> None:
+        """Count the votes of the living locations as of ``at``."""
+        is_reconnecting = attendance.is_reconnecting(at)
         votes = [
             vote
-            for vote in self.votes.values()
-            if is_reconnecting
-            or at - vote.last_at <= (timing.unknown_seconds if vote.is_down else timing.overdue_seconds)
+            for location, vote in self.votes.items()
+            if attendance.is_living(location) and (is_reconnecting or vote.holds(timing, at))
         ]
-        self.voters, self.up_since = len(votes), None
+        self.voters, self.up_since, self.is_confirmed_up = len(votes), None, False
         needed = locations_needed(len(votes), quorum)
         down, up = [vote for vote in votes if vote.is_down], [vote for vote in votes if vote.is_up]
         if len(down) >= needed:
@@ -174,13 +205,17 @@ class Target(msgspec.Struct, array_like=True):
             end = sorted(vote.failed_at for vote in down)[-needed]
             if end > start:
                 self.is_down, self.down_from, self.down_until = True, start, end
-        elif up and len(up) > len(votes) - needed:
-            # Only a location that saw the outage can show that it is over, unless all of those were removed.
-            recovered = [vote.up_since for vote in up if vote.failed_at >= self.down_from]
-            is_witnessed = any(vote.failed_at >= self.down_from for vote in self.votes.values())
-            if recovered or not (self.is_down and is_witnessed):
-                enough_since = sorted(vote.up_since for vote in up)[len(votes) - needed]
-                self.is_down, self.up_since = False, max(enough_since, min(recovered, default=0.0))
+        elif up and len(up) > len(votes) - needed and (not self.is_down or self._can_end_outage(up)):
+            enough_since = sorted(vote.up_since for vote in up)[len(votes) - needed]
+            first_recovered = min((vote.up_since for vote in up if vote.failed_at >= self.down_from), default=0.0)
+            self.is_down, self.up_since = False, max(enough_since, first_recovered)
+            confirmed = [vote for vote in up if vote.is_confirmed_up(timing, at)]
+            self.is_confirmed_up = len(confirmed) > len(votes) - needed and self._can_end_outage(confirmed)
+
+    def _can_end_outage(self, up: Collection[Vote]) -> bool:
+        """Return whether one of these locations saw the outage, or else all that saw it were removed."""
+        witnesses = [vote for vote in self.votes.values() if vote.failed_at >= self.down_from]
+        return not witnesses or any(vote.failed_at >= self.down_from for vote in up)
 
 
 def locations_needed(voters: int, quorum: int | None) -> int:

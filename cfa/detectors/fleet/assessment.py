@@ -111,12 +111,13 @@ class FleetAssessment:
         return True
 
     def _runs(self, name: str, check: str, at: float) -> bool:
-        is_current = self._is_probing(name, at) and self.is_up_to_date(name) is not False
-        return is_current and check not in self._locations[name].cannot_run()
-
-    def _is_probing(self, name: str, at: float) -> bool:
         location = self._locations.get(name)
-        return location is not None and location.is_reporting(at) and not location.faults
+        is_current = location is not None and location.is_reporting(at) and self.is_up_to_date(name) is not False
+        return is_current and check not in self._not_probed(self._locations[name])
+
+    def _not_probed(self, location: Location) -> set[str]:
+        """Return the checks that a location cannot run, and the DynamoDB endpoints if it fails its self-check."""
+        return location.cannot_run().union(self._inventory.endpoints if location.faults else ())
 
     def is_up_to_date(self, name: str) -> bool | None:
         """Return whether a location runs the centre's configuration, or None if that is unknown."""
@@ -128,7 +129,7 @@ class FleetAssessment:
 
     def unwatched(self, at: float, location: str | None = None) -> dict[str, str]:
         """Return the checks that no location probes now, with their services; optionally only one location's."""
-        refused = {name: each.cannot_run() for name, each in self._locations.items() if self._is_probing(name, at)}
+        refused = {name: self._not_probed(each) for name, each in self._locations.items() if each.is_reporting(at)}
         unwatched: list[str] = []
         for names, checks in self._checks_by_locations.items():
             if location is None or location in names:

@@ -86,7 +86,7 @@ class Location(msgspec.Struct):
 
     @property
     def faults(self) -> tuple[str, ...]:
-        """The failed self-checks, if all hosts fail one, so that none of the location's results are used."""
+        """The failed self-checks, if all hosts fail one, so that none of the location's probes of tables are used."""
         by_host = [host.faults for host in self.hosts.values()]
         return tuple(sorted({fault for faults in by_host for fault in faults})) if all(by_host) else ()
 

@@ -1,6 +1,7 @@
 """Checks in virtual time, second by second: a configuration, the real evaluator and planner, and results made by a rule."""
 
 import json
+import math
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,7 +16,7 @@ from cfa.incidents.silence import Mute
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from fivenines.config import parse
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.cfa.world import START
 
@@ -35,7 +36,10 @@ Rule = Callable[[Probe], bool | None]
 
 
 class Story:
-    """Every location probes every check at its interval, by default once a second. There are no retries."""
+    """Every location probes every check at its interval, by default once a second.
+
+    The only retry is the one that confirms a recovery, ten seconds after the first success.
+    """
 
     def __init__(self, services, *, locations=("az1",), **sections) -> None:
         self.locations, self.second, self._cursor = locations, 0, 0
@@ -45,6 +49,7 @@ class Story:
         """The fields in which a failure differs from an HTTP 500."""
         self.phases: dict[str, int] = {}
         """The second of its interval in which a service is probed, if it is not the first."""
+        self._retry_at: dict[tuple[str, str], float] = {}
         self.config = self._parse(services, sections)
         self.evaluator = Evaluator(self.config.cfa)
         self._start_planner()
@@ -99,15 +104,23 @@ class Story:
 
     def readings(self, second: int, location: str, rule: Rule, phase: int = 0) -> list[Reading]:
         """Return one location's results of one second."""
-        probes = [
-            Probe(second, service.name, check.id, location)
-            for service in self.config.cfa.inventory.services.values()
-            for check in service.checks.values()
-            if (second - phase - self.phases.get(service.name, 0)) % check.interval_seconds == 0
-        ]
-        return [self._reading(probe, fails) for probe in probes if (fails := rule(probe)) is not None]
+        readings = []
+        for service in self.config.cfa.inventory.services.values():
+            for check in service.checks.values():
+                probe, key = Probe(second, service.name, check.id, location), (check.id, location)
+                is_planned = (second - phase - self.phases.get(service.name, 0)) % check.interval_seconds == 0
+                is_retry_due = self._retry_at.get(key, math.inf) <= second and not check.has_limited_retries
+                if (is_planned or is_retry_due) and (fails := rule(probe)) is not None:
+                    readings.append(self._reading(probe, fails, Level.ATTEMPT if is_planned else Level.CONFIRM))
+                    if fails:
+                        self._retry_at[key] = math.inf
+                    elif is_retry_due:
+                        del self._retry_at[key]
+                    elif self._retry_at.get(key) == math.inf:
+                        self._retry_at[key] = second + 10
+        return readings
 
-    def _reading(self, probe: Probe, fails: bool) -> Reading:
+    def _reading(self, probe: Probe, fails: bool, level: Level = Level.ATTEMPT) -> Reading:
         at, router = int(START) + probe.second, self.address_of(probe)
         columns = {
             "operation": OperationClass.CHECK,
@@ -116,7 +129,9 @@ class Story:
             "connection": Connection.FRESH,
             "router": router,
         }
-        series = Series(vantage=Vantage.CANARY, host=f"{probe.location}-canary-1", zone=probe.location, **columns)
+        series = Series(
+            vantage=Vantage.CANARY, host=f"{probe.location}-canary-1", zone=probe.location, level=level, **columns
+        )
         if not fails:
             return Reading(series=series, at=at, counts={Outcome.SUCCESS: 1})
         fields = {"reason": "unexpected_status", "status": 500, "asked": f"GET http://{probe.service}.example/"}

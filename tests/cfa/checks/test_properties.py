@@ -12,7 +12,7 @@ import pytest
 from benchmarks.checks.faults import Fault, Message
 from benchmarks.checks.scenario import Restart, Scenario, Silence, service_name
 from benchmarks.checks.world import Run, simulate
-from cfa.detectors.checks.monitor import LEARNED_LATE
+from cfa.incidents.incident import LEARNED_LATE
 from fivenines_core.model.inventory import MonitoredCheck
 from fivenines_core.model.page_after import possible_waits
 

@@ -1,0 +1,196 @@
+"""Hold the evidence that all of a service's alerts share: its locations' votes, and its past outages (pure)."""
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+
+import msgspec
+
+from cfa.config.policy import BACKFILL_SECONDS
+from cfa.detectors.checks.alert import Alert, AlertKind, Failure, TargetKey
+from cfa.detectors.checks.attendance import Attendance
+from cfa.detectors.checks.history import OutageHistory
+from cfa.detectors.checks.results import CheckResults, FailureEffect, ServiceResults
+from cfa.detectors.checks.target import GRACE_SECONDS, Target
+from cfa.incidents.incident import Severity
+from cfa.incidents.removal import IN_FLIGHT_SECONDS
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.page_after import RECOVERY_SECONDS, PageAfterReason, page_after
+from fivenines_core.model.subject import Subject
+from fivenines_core.wire.series import CutOff
+
+KEPT_RECENT_FAILURES = 32
+
+
+@dataclass(slots=True)
+class Environment:
+    """What the monitors of all services share.
+
+    ``false_pages_per_year`` is one service's allowance for the chronic test. ``removed`` maps ``endpoint=CHECK`` to the
+    time of its removal. ``burn_severity`` returns the severity of the optional burn-rate rules that a service meets.
+    ``owners`` maps each configured check to its service, and ``locations`` are the configured ones, if known.
+    """
+
+    false_pages_per_year: float
+    removed: Mapping[str, float] = field(default_factory=dict)
+    burn_severity: Callable[[str], Severity | None] = lambda _: None
+    owners: Mapping[str, str] = field(default_factory=dict)
+    locations: Collection[str] = ()
+    attendance: Attendance = field(default_factory=Attendance)
+
+    def is_removed(self, check: str, last_at: float) -> bool:
+        """Return whether a check whose latest probe started at ``last_at`` was removed, and is no longer probed."""
+        return last_at < self.removed.get(f"endpoint={check}", float("-inf")) + IN_FLIGHT_SECONDS
+
+
+class VotesState(msgspec.Struct, array_like=True):
+    """What a snapshot stores of :class:`ServiceVotes`."""
+
+    checks: dict[str, CheckResults] = {}
+    history: OutageHistory = msgspec.field(default_factory=OutageHistory)
+    suspects: list[TargetKey] = []
+    recent_failures: list[Failure] = []
+
+
+class ServiceVotes:
+    """The evidence about one service. ``suspects`` are the targets with recent failures; only they need counting."""
+
+    __slots__ = ("environment", "history", "recent_failures", "results", "service", "suspects")
+
+    def __init__(self, service: MonitoredService, environment: Environment, state: VotesState) -> None:
+        self.service, self.environment = service, environment
+        self.results = ServiceResults(service, state.checks)
+        self.history, self.recent_failures = state.history, state.recent_failures
+        self.suspects = self.targets(state.suspects)
+
+    def stored(self) -> VotesState:
+        """Return the state to store in a snapshot."""
+        return VotesState(self.results.checks, self.history, list(self.suspects), self.recent_failures)
+
+    def targets(self, keys: Collection[TargetKey]) -> dict[TargetKey, Target]:
+        """Return those of these targets that have results."""
+        return {key: target for key in keys if (target := self.results.get(key))}
+
+    def wait(self, at: float) -> tuple[float, PageAfterReason]:
+        """Return the ``page_after`` in force, and the reason for it."""
+        return page_after(self.service, had_short_outage=self.history.had_short_outage(at))
+
+    def record_failure(self, subject: Subject, failure: Failure) -> FailureEffect:
+        """Record a failure, and return what it did to its location's vote."""
+        host, at = failure.example.host, failure.example.at
+        effect = self.results.record_failure(subject, host, at, self.environment.attendance.is_host_living)
+        self.results.record_duration(subject.check, failure.seconds)
+        self.suspects |= self.targets([failure.target])
+        self.recent_failures = [*self.recent_failures[1 - KEPT_RECENT_FAILURES :], failure]
+        return effect
+
+    def count(self, key: TargetKey, now: float) -> Target:
+        """Count the votes on a suspect target, and return it."""
+        target = self.suspects[key]
+        target.evaluate(now, self.results.timing(key[0]), self.service.quorum, self.environment.attendance)
+        return target
+
+    # --- Is a result news? ---
+
+    def is_current(self, check: str, started_at: float, now: float) -> bool:
+        """Return whether a probe has just ended."""
+        return now - started_at <= self.results.timing(check).timeout_seconds + BACKFILL_SECONDS
+
+    def was_spooled(self, check: str, started_at: float, now: float) -> bool:
+        """Return whether a result was held up, so that other locations' later results may have overtaken it."""
+        is_delayed = now - started_at > self.results.timing(check).timeout_seconds + GRACE_SECONDS
+        return is_delayed or started_at < self.environment.attendance.watched_since
+
+    def is_down_now(self, check: str, target: Target, now: float) -> bool:
+        """Return whether a down target's failures are the present. Nobody is paged for the past.
+
+        They are if one has just ended, or if no later result is due yet and none can be waiting in a spool.
+        """
+        timing, attendance = self.results.timing(check), self.environment.attendance
+        failing = {name: vote for name, vote in target.votes.items() if vote.is_down and attendance.is_living(name)}
+        latest = max((vote.failed_at for vote in failing.values()), default=0.0)
+        if latest - target.down_until > timing.interval_seconds:  # the other locations have not agreed since
+            latest = target.down_until
+        is_latest = now - latest <= timing.overdue_seconds and all(map(attendance.is_caught_up, failing))
+        return is_latest or self.is_current(check, latest, now)
+
+    # --- Alerts ---
+
+    def new_alert(self, kind: AlertKind, started_at: float, location: str = "") -> Alert:
+        """Return an alert that has counted the failures since ``started_at``."""
+        severity: Severity = "page" if kind == "outage" else "ticket"
+        alert = Alert(service=self.service.name, kind=kind, started_at=started_at, location=location, severity=severity)
+        for failure in self.recent_failures:
+            if failure.example.at >= started_at - 1.0 and location in ("", failure.location):
+                alert.counts.add_failure(failure)
+        return alert
+
+    def add_target(self, alert: Alert, key: TargetKey) -> None:
+        """Add a target to an alert's failing ones."""
+        if key not in alert.targets:
+            self.set_targets(alert, [*alert.targets, key])
+
+    def set_targets(self, alert: Alert, keys: list[TargetKey]) -> None:
+        """Replace an alert's failing targets, unless none would be left."""
+        if keys and keys != alert.targets:
+            alert.targets = keys
+            if alert.has_fired or not alert.scope:  # it is only needed once the alert fires
+                self.update_scope(alert)
+
+    def update_scope(self, alert: Alert) -> None:
+        """Name an alert's scope. Targets whose first failure is not yet confirmed count too."""
+        unconfirmed = [key for key, target in self.suspects.items() if target.is_undecided]
+        failing = {*alert.targets, *(unconfirmed if alert.kind == "outage" else ())}
+        alert.scope = {"observer_zone": alert.location} if alert.location else self.results.scope_of(failing)
+
+    def fire(self, alert: Alert, reason: str) -> None:
+        """Make an alert notify."""
+        alert.fire(reason)
+        self.update_scope(alert)
+
+    # --- Forgetting ---
+
+    def clear_suspects(self, keep: Collection[TargetKey], now: float) -> None:
+        """Stop counting the votes on targets that are healthy again, or have no recent results."""
+        cleared = [key for key, target in self.suspects.items() if key not in keep and not _is_suspect(target, now)]
+        for key in cleared:
+            del self.suspects[key]
+        for check in {check for check, _ in cleared} - {check for check, _ in self.suspects} if cleared else ():
+            self.results.record_duration(check, 0.0)
+
+    def forget_old_locations(self, key: TargetKey, target: Target, now: float) -> None:
+        """Forget the old votes of locations that are not configured."""
+        if locations := self.environment.locations:
+            oldest = now - self.results.timing(key[0]).unknown_seconds
+            for name in [
+                name for name, vote in target.votes.items() if name not in locations and vote.last_at < oldest
+            ]:
+                del target.votes[name]
+
+    def is_removed(self, check: str, last_at: float, now: float) -> bool:
+        """Return whether a check was removed or moved to another service, and its results have stopped."""
+        environment, name = self.environment, self.service.name
+        removed_at = environment.removed.get(f"endpoint={check}")
+        if removed_at is not None and last_at < removed_at + IN_FLIGHT_SECONDS <= now:
+            return True
+        is_elsewhere = removed_at is not None or environment.owners.get(check, name) != name
+        return is_elsewhere and now - last_at > self.results.timing(check).unknown_seconds
+
+    def drop(self, key: TargetKey) -> None:
+        """Forget a target."""
+        self.results.drop(key)
+        self.suspects.pop(key, None)
+
+    def forget_failures(self, cut_off: CutOff) -> set[str]:
+        """Forget the failures and outages of a centre that was cut off, and return its locations."""
+        self.history.forget(cut_off.since, cut_off.until)
+        self.recent_failures = [
+            each for each in self.recent_failures if not cut_off.covers(each.example.host, each.example.at)
+        ]
+        votes = (item for _, target in self.results.targets() for item in target.votes.items())
+        return {location for location, vote in votes if vote.host in cut_off.hosts}
+
+
+def _is_suspect(target: Target, now: float) -> bool:
+    hosts = (host for vote in target.votes.values() for host in vote.members)
+    is_recent = any(host.is_down or now - host.failed_at < RECOVERY_SECONDS for host in hosts)
+    return target.is_down or (target.voters > 0 and is_recent)
