@@ -40,6 +40,8 @@ class PingApi:
     async def _receive(self, request: web.Request) -> web.Response:
         body = await json_body(request, PingRequest)
         service = self._service_of(body.token)
+        if self._jobs[service].methods not in (None, body.method):
+            raise RequestRejected(405, "method_not_allowed", "this job accepts only POST")
         ping = msgspec.structs.replace(body.ping, output=_end_of_output(body.ping.output, body.token))
         try:
             is_stored = await asyncio.wait_for(self._queue.submit(service, ping), STORE_SECONDS)

@@ -1,7 +1,7 @@
 """Settings of the jobs that report by heartbeat: the ``cfa.jobs`` section of ``fivenines.yaml`` (pure)."""
 
 from pathlib import Path
-from typing import Annotated, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
@@ -20,6 +20,9 @@ class JobSettings(Frozen):
     cron: Cron | None = Field(None, description="The job's schedule as a cron expression, instead of every_seconds.")
     time_zone: TimeZone | None = Field(None, description="The time zone of cron. Defaults to cfa.time_zone.")
     grace_seconds: float = Field(DEFAULT_GRACE_SECONDS, gt=0, description="How late a ping may be before it pages.")
+    methods: Literal["POST"] | None = Field(
+        None, description="POST refuses other requests, such as a link preview's. By default GET and HEAD count too."
+    )
     token_file: Path | None = Field(None, description="The file with the token in the job's ping URL.")
     token_sha256: str | None = Field(
         None, pattern="^[0-9a-f]{64}$", repr=False, description="The token's SHA-256 digest, instead of token_file."

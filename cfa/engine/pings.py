@@ -11,12 +11,12 @@ from collections.abc import Awaitable, Callable, Mapping
 from cfa.detectors.rules.job_state import JobState
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
-from fivenines_core.wire.ping import Ping
+from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
 MAX_QUEUED = 1_000
 EVALUATION_SECONDS = 0.5
-STALL_SECONDS = 15.0
-"""A longer pause between two steps means that no ping was accepted: the machine slept, or the engine was stuck."""
+PAUSE_SECONDS = 3.0
+"""A longer time between two steps is a downtime: the machine slept, or the engine was stuck."""
 
 Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
 
@@ -31,8 +31,8 @@ class PingQueue:
 
     @property
     def is_listening(self) -> bool:
-        """True if pings are being accepted."""
-        return self._stepped_at is not None and self._clock() - self._stepped_at <= STALL_SECONDS
+        """True if pings are accepted before the console gives up on them."""
+        return self._stepped_at is not None and self._clock() - self._stepped_at <= HOLD_SECONDS
 
     async def submit(self, service: str, ping: Ping) -> bool:
         """Queue a ping, and return whether it was stored."""
@@ -48,7 +48,7 @@ class PingQueue:
         at, jobs = self._clock(), self._evaluator.jobs
         if not self._waiting and self._stepped_at is not None and 0 <= at - self._stepped_at < EVALUATION_SECONDS:
             return
-        if not self.is_listening:
+        if self._stepped_at is None or at - self._stepped_at > PAUSE_SECONDS:
             jobs.resume(at)
         waiting, self._waiting, self._stepped_at = self._waiting, [], at
         is_stored = False

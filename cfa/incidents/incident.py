@@ -249,7 +249,8 @@ class Episode:
 class JobRuns:
     """A failing job's schedule and pings as of its latest failure, whose reason and output are in the example.
 
-    ``since`` is when the missing ping was due, the unfinished run started, or the failure was reported.
+    ``since`` is when the missing ping was due, the unfinished run started, or the failure was reported. ``note`` says
+    why an unfinished run may not hang after all.
     """
 
     schedule: str
@@ -257,6 +258,7 @@ class JobRuns:
     last_ping_at: float | None = None
     last_success_at: float | None = None
     exit_status: int | None = None
+    note: str | None = None
     returns: Returns | None = None
 
 

@@ -52,6 +52,8 @@ def _facts(situation: Situation, job: JobRuns) -> Iterator[Fact]:
     incident = situation.incident
     if output := incident.examples[0].body:
         yield Fact("Output", _last_words(output), is_quote=True)
+    if job.note:
+        yield Fact("Note", job.note)
     if incident.cause:
         yield Fact("Likely cause", f"it needs {situation.names([incident.cause])}, which was failing")
     if job.last_success_at is not None and job.last_success_at != job.last_ping_at:

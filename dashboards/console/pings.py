@@ -7,25 +7,35 @@ no response or log line repeats it.
 import asyncio
 import contextlib
 import re
+from weakref import WeakValueDictionary
 
 import msgspec
 from aiohttp import web
 from aiohttp.http import HttpProcessingError
 
 from dashboards.console.engine_client import AlarmEngineClient, Unavailable
-from fivenines_core.wire.ping import MAX_OUTPUT_BYTES, MAX_TOKEN_CHARS, Ping, PingKind, PingRequest
+from fivenines_core.wire.ping import (
+    HOLD_SECONDS,
+    MAX_EXIT_STATUS,
+    MAX_OUTPUT_BYTES,
+    MAX_TOKEN_CHARS,
+    Ping,
+    PingKind,
+    PingRequest,
+)
 
 METHODS = ("GET", "HEAD", "POST")
-MAX_BODY_BYTES = 10_000_000
 BODY_SECONDS = 5.0
-"""A longer or slower body is cut off, and the ping still counts."""
-RETRY_DELAYS = (0.1, 0.4, 0.5, 1.0, 1.0)
-"""A reload restarts the alarm engine, which must not cost a ping."""
-HEADERS = {"Ping-Body-Limit": str(MAX_BODY_BYTES), "Access-Control-Allow-Origin": "*"}
+"""A slower body is cut off, and the ping still counts."""
+RETRY_SECONDS = 0.2
+HEADERS = {"Ping-Body-Limit": "10000000", "Access-Control-Allow-Origin": "*"}
+"""Clients that read ``Ping-Body-Limit`` send only that much of their output's end. A longer body is read too."""
 
-_PATH = re.compile(rf"([\w-]{{1,{MAX_TOKEN_CHARS}}})(?:/(start|fail|log|[0-9]{{1,20}})?)?", re.ASCII)
+_PATH = re.compile(rf"([\w-]{{1,{MAX_TOKEN_CHARS}}})(?:/(start|fail|log|-?[0-9]{{1,20}})?)?", re.ASCII)
 _UUID = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 _KINDS: dict[str, PingKind] = {"": "success", "start": "start", "fail": "fail", "log": "log"}
+_HEADERS_BY_STATUS = {405: {"Allow": "POST"}, 503: {"Retry-After": "1"}}
+"""The alarm engine responds with 405 only for a job that is limited to POST."""
 
 
 class _Rejection(msgspec.Struct):
@@ -37,6 +47,8 @@ class PingRoutes:
 
     def __init__(self, engine: AlarmEngineClient) -> None:
         self._engine = engine
+        self._held: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        """The queue of each token that has pings waiting for the alarm engine."""
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register one route for all paths and methods, because the console's general errors quote the path."""
@@ -48,43 +60,52 @@ class PingRoutes:
         if not (path := _PATH.fullmatch(request.match_info["path"])):
             return _response(404, "not found")
         token, action, run_id = path[1], path[2] or "", request.query.get("rid")
-        exit_status = int(action) if action.isdigit() else None
-        if (exit_status or 0) > 255:
-            return _response(400, "invalid url format")
+        exit_status = None if action in _KINDS else int(action)
         if run_id is not None and not _UUID.fullmatch(run_id):
             return _response(400, "invalid uuid format")
         ping = Ping(
             kind=_KINDS.get(action, "fail" if exit_status else "success"),
-            exit_status=exit_status,
+            exit_status=exit_status if -MAX_EXIT_STATUS - 1 <= (exit_status or 0) <= MAX_EXIT_STATUS else None,
             run_id=run_id and run_id.lower(),
             output=await _read_end_of_body(request),
         )
-        return await self._forward(PingRequest(token=token, ping=ping))
+        # The listener cancels a request whose body is still arriving, and its ping must count all the same.
+        return await asyncio.shield(self._forward(PingRequest(token=token, ping=ping, method=request.method)))
 
     async def _forward(self, ping: PingRequest) -> web.Response:
-        for delay in (0.0, *RETRY_DELAYS):
-            await asyncio.sleep(delay)
-            try:
-                response = await self._engine.send_ping(ping)
-            except Unavailable as error:
-                if isinstance(error.__cause__, TimeoutError):
-                    break
-                continue
+        """Hold a ping until an alarm engine takes it. A job's held pings keep their order, so no end passes its start."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(HOLD_SECONDS):
+                if ping.token not in self._held and (response := await self._send(ping)) is not None:
+                    return response
+                async with self._held.setdefault(ping.token, asyncio.Lock()):
+                    while (response := await self._send(ping)) is None:
+                        await asyncio.sleep(RETRY_SECONDS)
+                    return response
+        return _response(503, "the ping could not be stored; send it again")
+
+    async def _send(self, ping: PingRequest) -> web.Response | None:
+        """Return the response for the job, or None if no alarm engine can take the ping now."""
+        with contextlib.suppress(Unavailable, msgspec.DecodeError):
+            response = await self._engine.send_ping(ping)
             if response.status == 200:
                 return _response(200, "OK")
-            with contextlib.suppress(msgspec.DecodeError):
+            if response.status != 503:
                 return _response(response.status, msgspec.json.decode(response.body, type=_Rejection).detail)
-        return _response(503, "the ping could not be stored; send it again")
+        return None
 
 
 async def _read_end_of_body(request: web.Request) -> str:
-    end, size = b"", 0
-    with contextlib.suppress(TimeoutError, ConnectionError, HttpProcessingError, web.RequestPayloadError):
+    end = b""
+    try:
         async with asyncio.timeout(BODY_SECONDS):
-            while size < MAX_BODY_BYTES and (chunk := await request.content.readany()):
-                end, size = (end + chunk)[-MAX_OUTPUT_BYTES:], size + len(chunk)
+            while chunk := await request.content.readany():
+                end = (end + chunk)[-MAX_OUTPUT_BYTES:]
+                await asyncio.sleep(0)  # a compressed body can yield chunks without ever waiting for the network
+    except (TimeoutError, ConnectionError, HttpProcessingError, web.RequestPayloadError):
+        end += b" [cut off]" if end else b""
     return end.decode(errors="replace")
 
 
 def _response(status: int, text: str) -> web.Response:
-    return web.Response(status=status, text=text, headers=HEADERS | ({"Retry-After": "1"} if status == 503 else {}))
+    return web.Response(status=status, text=text, headers=HEADERS | _HEADERS_BY_STATUS.get(status, {}))

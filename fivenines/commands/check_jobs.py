@@ -29,7 +29,8 @@ def check_jobs(config: Config) -> list[JobCheckResult]:
         JobCheckResult(
             name,
             job.schedule(config.cfa.time_zone).description,
-            f"curl -fsS --retry 5 {console_url(config).rstrip('/')}/ping/{_token_placeholder(job.token_file)}",
+            f"curl -fsS --retry 5 --retry-connrefused {'-X POST ' if job.methods else ''}"
+            f"{console_url(config).rstrip('/')}/ping/{_token_placeholder(job.token_file)}",
             errors.get(name),
         )
         for name, job in config.cfa.jobs.items()

@@ -1,7 +1,7 @@
 """Parse a service's ``heartbeat`` setting and expand it into the alarm engine's ``cfa.jobs`` (pure)."""
 
 from pathlib import Path
-from typing import Annotated, Any, Self
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
@@ -32,6 +32,9 @@ class JobHeartbeat(BaseModel):
     time_zone: TimeZone | None = Field(None, description="The time zone of cron. Defaults to the top-level time_zone.")
     grace: _Duration = Field(
         DEFAULT_GRACE_SECONDS, description="How late a ping may be, and how long a run may take after /start."
+    )
+    methods: Literal["POST"] | None = Field(
+        None, description="POST refuses other requests, such as a link preview's. By default GET and HEAD count too."
     )
     token_file: Path | None = Field(None, description="The file with the secret token in the job's ping URL.")
     token: Annotated[str, AfterValidator(validate_ping_token)] | None = Field(
@@ -66,6 +69,7 @@ class JobHeartbeat(BaseModel):
             "cron": self.cron,
             "time_zone": self.time_zone,
             "grace_seconds": self.grace,
+            "methods": self.methods,
             "token_file": self.token_file and str(self.token_file),
             "token_sha256": self.token and ping_token_digest(self.token),
         }

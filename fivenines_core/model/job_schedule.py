@@ -9,6 +9,8 @@ from fivenines_core.model.formatting import duration
 
 CLOCK_SKEW_SECONDS = 5.0
 """A ping this long before a cron time belongs to that run, because the job's clock may be ahead."""
+EARLY_SECONDS = 300.0
+"""A run may be this early for a cron time, if it cannot be the previous time's."""
 _NICKNAMES = {
     "@hourly": "0 * * * *",
     "@daily": "0 0 * * *",
@@ -44,6 +46,13 @@ class JobSchedule:
         runs = CronSim(self.cron, datetime.fromtimestamp(after, ZoneInfo(self.time_zone)))
         # In the hour that repeats in autumn, the first match can lie before ``after``.
         return next((at for run in runs if (at := run.timestamp()) > after), inf)
+
+    def is_early(self, at: float) -> bool:
+        """Return whether ``at`` is shortly before a cron time, and nearer to it than to the previous one."""
+        due_at = self.next_due(at)
+        if self.cron is None or due_at - at > EARLY_SECONDS:
+            return False
+        return self.next_due(at - (due_at - at) - CLOCK_SKEW_SECONDS) == due_at
 
 
 def validate_cron(expression: str) -> str:

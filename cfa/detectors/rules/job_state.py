@@ -1,18 +1,30 @@
 """Track one job that reports by heartbeat: its pings, its deadline, and whether it has failed (pure).
 
 A ping is expected within a *window* around the time at which it is due. If fivenines was off during a part of that
-window, the ping may have been lost, so the beat is *excused* and the job gets until its next one.
+window, the ping may have been lost, so the beat is *excused* and the job gets until its next one. A run that
+has started is never excused.
 """
 
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import msgspec
 
+from cfa.detectors.rules.job_runs import (
+    END_MAY_BE_LOST,
+    FAILED,
+    MAX_RUNS,
+    MISSED,
+    NEVER_PINGED,
+    NO_ID,
+    TOO_MANY_RUNS,
+    JobFailure,
+    Run,
+    Runs,
+)
 from cfa.incidents.incident import Span
-from fivenines_core.model.job_schedule import JobSchedule
-from fivenines_core.wire.ping import Ping
+from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
+from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
-MISSED, NEVER_PINGED, FAILED, UNFINISHED = "job_missed", "job_never_pinged", "job_failed", "job_unfinished"
 MAX_EXCUSED_PERIODS = 2.0
 """Beats are no longer excused once fivenines has listened in vain for this many periods in total.
 
@@ -21,50 +33,57 @@ A period runs from one ping, or excused beat, to the next deadline.
 MAX_CLOCK_STEP_SECONDS = 3 * 3_600.0
 """Like cron, treat a larger step back as a correction of the clock, after which the schedule starts again."""
 MAX_HEALTHY_SPANS = 100
+CATCH_UP_SECONDS = 5.0
+"""The time that the pings which were held during a downtime get to arrive, before a deadline is enforced."""
 
 JobCondition = Literal["new", "waiting", "healthy", "running", "late", "failing"]
-
-
-class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
-    """The latest failure, noticed ``at``. ``since`` is when the ping was due, or when the unfinished run started."""
-
-    reason: str
-    at: float
-    since: float
-    exit_status: int | None = None
-    output: str = ""
 
 
 class JobState(msgspec.Struct, kw_only=True):
     """The stored state of a job.
 
     * ``counted_from``: the next ping is the first that the schedule has after this time.
+    * ``is_reported``: the end of a run has set ``counted_from``, and not a missed or excused beat.
+    * ``failure``: the latest failure, until a run succeeds.
+    * ``catch_up_until``: no deadline is enforced before this time.
     * ``off_seconds``: how long fivenines was off in the current period.
     * ``off_until``: the end of the latest downtime in which the due ping may have been lost.
     * ``listened_periods``: the sum of the parts of excused periods in which fivenines was listening.
-    * ``is_confirmed``: the last run succeeded, and no beat has been excused since.
-    * ``output``: the latest output that the current run has logged.
+    * ``is_confirmed``: the last run succeeded, none hangs, and no beat has been excused since.
     * ``healthy``: the stretches from one success to another without a failure or an excused beat.
     """
 
     counted_from: float
+    is_reported: bool = False
     pings: int = 0
     last_ping_at: float | None = None
+    last_end_at: float | None = None
     last_success_at: float | None = None
     last_run_seconds: float | None = None
-    started_at: float | None = None
-    run_id: str | None = None
-    output: str = ""
+    runs: Runs = msgspec.field(default_factory=Runs)
     failure: JobFailure | None = None
     is_confirmed: bool = False
+    catch_up_until: float = 0.0
     off_seconds: float = 0.0
     off_until: float | None = None
     listened_periods: float = 0.0
     healthy: list[Span] = []
 
 
+def read_job_state(stored: dict[str, Any]) -> JobState:
+    """Return a decoded state. Snapshots up to version 12, and the rows beside them, hold a single run."""
+    state = msgspec.convert(stored, JobState)
+    if "runs" not in stored:
+        state.last_end_at, state.is_reported = state.last_success_at, state.counted_from == state.last_success_at
+        if started_at := stored.get("started_at"):
+            state.runs.open[stored["run_id"] or NO_ID] = Run(started_at=started_at, output=stored["output"])
+        elif output := stored.get("output"):
+            state.runs.logged[NO_ID] = output
+    return state
+
+
 class JobStatus(NamedTuple):
-    """A job as the API shows it. ``pages_at`` is None while it is failing."""
+    """A job as the API shows it. ``started_at`` is of its oldest open run; ``pages_at`` is None while it fails."""
 
     state: JobCondition
     schedule: str
@@ -85,73 +104,111 @@ class Job:
         self.due_at = schedule.next_due(state.counted_from)
 
     @property
+    def failure(self) -> JobFailure | None:
+        """Why the job is failing: its latest failure or, once a run has succeeded, another that still hangs."""
+        return self.state.failure or next(reversed(self.state.runs.hung.values()), None)
+
+    @property
     def deadline(self) -> float:
         """The time at which the job fails unless a run has ended."""
-        return min(self.due_at, self.state.started_at or self.due_at) + self.schedule.grace_seconds
+        return min(self.due_at, self.state.runs.oldest_start or self.due_at) + self.schedule.grace_seconds
 
     @property
     def _window(self) -> Span:
         """The time in which the due ping is expected. Without a fixed time, a faster run pings before it is due."""
-        grace = self.schedule.grace_seconds
-        return self.due_at - min(grace, self.schedule.every_seconds or 0.0), self.due_at + grace
+        grace, every = self.schedule.grace_seconds, self.schedule.every_seconds
+        early_seconds = min(grace, every) if every else EARLY_SECONDS if self._was_early else 0.0
+        return self.due_at - early_seconds, self.due_at + grace
+
+    @property
+    def _was_early(self) -> bool:
+        """True if the last run ended shortly before a cron time."""
+        return self.state.last_end_at is not None and self.schedule.is_early(self.state.last_end_at)
 
     def receive(self, ping: Ping, at: float) -> None:
         """Apply a ping."""
         state = self.state
         state.pings, state.last_ping_at = state.pings + 1, at
         if ping.kind == "start":
-            state.started_at, state.run_id, state.output = at, ping.run_id, ""
+            state.runs.start(ping.run_id or NO_ID, at)
+            if len(state.runs.open) > MAX_RUNS:
+                self._fail(state.runs.time_out_oldest(at, TOO_MANY_RUNS))
         elif ping.kind == "log":
-            state.output = ping.output or state.output
+            state.runs.log(ping)
         else:
             self._end_run(ping, at)
 
     def _end_run(self, ping: Ping, at: float) -> None:
-        state, is_own_run = self.state, ping.run_id == self.state.run_id
-        state.last_run_seconds = at - state.started_at if state.started_at and is_own_run else None
-        if is_own_run or ping.run_id is None or ping.kind == "fail":  # otherwise a later run is still going
-            state.started_at = None
+        state = self.state
+        started_at, output = state.runs.end(ping, at)
+        state.last_run_seconds = None if started_at is None else at - started_at
         if ping.kind == "fail":
-            output = ping.output or state.output
             self._fail(JobFailure(reason=FAILED, at=at, since=at, exit_status=ping.exit_status, output=output))
         else:
+            state.failure, state.last_success_at = None, at
+            self._recover(at)
+        if at < self.due_at and self._is_early_run(started_at or at):
+            self._count_from(self.due_at)
+        elif not at < state.counted_from <= at + EARLY_SECONDS:  # a further ping does not undo an early run
+            self._count_from(at)
+        state.last_end_at, state.is_reported, state.listened_periods = at, True, 0.0
+
+    def _is_early_run(self, at: float) -> bool:
+        """Return whether a run that began ``at`` is the one that is due, and not a late or repeated previous one."""
+        schedule, last_end_at = self.schedule, self.state.last_end_at
+        if not schedule.is_early(at) or schedule.next_due(at) != self.due_at:
+            return False
+        if last_end_at is not None and at - last_end_at < self.due_at - at:
+            return False
+        is_previous_overdue = schedule.next_due(at - schedule.grace_seconds) == self.due_at
+        return self.state.is_reported or (is_previous_overdue and (last_end_at is None or self._was_early))
+
+    def _recover(self, at: float) -> None:
+        """Count the job as working, unless a run hangs. Call it only if the last run has succeeded."""
+        state = self.state
+        state.runs.forget_old_hangs(at)
+        if not state.runs.hung:
             since = state.healthy.pop()[0] if state.is_confirmed else at
-            state.healthy = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)]
-            state.failure, state.is_confirmed, state.last_success_at = None, True, at
-        state.output, state.listened_periods = "", 0.0
-        self._count_from(at)
+            state.healthy, state.is_confirmed = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)], True
 
     def record_downtime(self, start: float, end: float) -> None:
-        """Record a time in which no ping could be received."""
+        """Record a time in which no ping could be received. None is lost in a short one, as the console holds them."""
         state, (opens_at, closes_at) = self.state, self._window
         start = min(end, max(start, state.last_ping_at or start))
-        state.off_seconds += min(end, closes_at) - start
-        if closes_at <= start:  # only a shorter schedule does this, and it does not apply to the past
+        if max(closes_at, state.catch_up_until) <= start:  # only a shorter schedule does this; the past is not judged
             self._count_from(end)
-        elif end > max(start, opens_at) or state.started_at is not None:
-            state.off_until = end
-        state.started_at = None  # the run's end may have been lost
+        elif end - start > HOLD_SECONDS:
+            state.off_seconds += max(0.0, min(end, closes_at) - start)
+            state.off_until = end if end > opens_at and start < closes_at else state.off_until
+            for run in state.runs.open.values():
+                run.note = END_MAY_BE_LOST
+        if start < self.deadline <= end + CATCH_UP_SECONDS:
+            state.catch_up_until = end + CATCH_UP_SECONDS
 
     def advance(self, at: float) -> None:
-        """Fail the job or excuse its beat if the deadline has passed."""
-        state = self.state
-        if state.counted_from > at + MAX_CLOCK_STEP_SECONDS:
-            state.started_at = None
+        """Time out the runs and the beat whose deadlines have passed."""
+        state, runs, grace = self.state, self.state.runs, self.schedule.grace_seconds
+        if max(state.counted_from, state.last_ping_at or at) > at + MAX_CLOCK_STEP_SECONDS:
+            runs.set_back(at)
+            state.last_ping_at, state.last_end_at, state.catch_up_until = state.last_ping_at and at, None, 0.0
             self._count_from(at)
-        if at < self.deadline:
-            return
-        has_overrun = state.started_at is not None and at >= state.started_at + self.schedule.grace_seconds
-        if has_overrun or not self._excuse():
-            self._time_out(at)
-        if at >= self._window[1]:
+        is_catching_up = at < state.catch_up_until
+        while not is_catching_up and runs.oldest_start is not None and at >= runs.oldest_start + grace:
+            self._fail(runs.time_out_oldest(at))
+        if at >= self.due_at + grace and (state.off_until or not is_catching_up):
+            if not self._excuse():
+                self._miss_beat(at)
             self._count_from(max(self.due_at, state.off_until or self.due_at))
+        if runs.hung and state.failure is None:
+            self._recover(at)
 
-    def _time_out(self, at: float) -> None:
+    def _miss_beat(self, at: float) -> None:
         state = self.state
-        if state.started_at is not None:
-            self._fail(JobFailure(reason=UNFINISHED, at=at, since=state.started_at, output=state.output))
-            state.started_at, state.output = None, ""
-        elif state.failure is None:  # an earlier failure says more than the silence that follows it
+        if state.failure is not None:  # an earlier failure says more than the silence that follows it
+            return
+        if state.runs.open:
+            self._fail(state.runs.time_out_oldest(at))
+        else:
             self._fail(JobFailure(reason=MISSED if state.pings else NEVER_PINGED, at=at, since=self.due_at))
 
     def _excuse(self) -> bool:
@@ -165,8 +222,8 @@ class Job:
 
     def dismiss_failure(self, at: float) -> None:
         """Forget the failure, because an operator has resolved it. The next run must succeed."""
-        if self.state.failure is not None:
-            self.state.failure, self.state.listened_periods = None, 0.0
+        if self.failure is not None:
+            self.state.failure, self.state.runs.hung, self.state.listened_periods = None, {}, 0.0
             self._count_from(at)
 
     def _fail(self, failure: JobFailure) -> None:
@@ -174,7 +231,7 @@ class Job:
 
     def _count_from(self, at: float) -> None:
         self.state.counted_from, self.state.off_seconds, self.state.off_until = at, 0.0, None
-        self.due_at = self.schedule.next_due(at)
+        self.due_at, self.state.is_reported = self.schedule.next_due(at), False
 
     def healthy_spans(self, at: float) -> list[Span]:
         """Return the times in which the job is known to have worked. The last one lasts until ``at`` if it still does."""
@@ -191,15 +248,15 @@ class Job:
             last_ping_at=state.last_ping_at,
             last_success_at=state.last_success_at,
             last_run_seconds=state.last_run_seconds,
-            started_at=state.started_at,
+            started_at=state.runs.oldest_start,
             next_due_at=self.due_at,
-            pages_at=None if state.failure else self.deadline,
+            pages_at=None if self.failure else max(self.deadline, state.catch_up_until),
         )
 
     def _condition(self, at: float) -> JobCondition:
         state = self.state
-        if state.failure:
+        if self.failure:
             return "failing"
         if not state.is_confirmed:
             return "waiting" if state.pings else "new"
-        return "running" if state.started_at else "late" if at > self.due_at else "healthy"
+        return "running" if state.runs.open else "late" if at > self.due_at else "healthy"

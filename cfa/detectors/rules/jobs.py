@@ -10,7 +10,8 @@ from typing import Any
 
 import msgspec
 
-from cfa.detectors.rules.job_state import FAILED, UNFINISHED, Job, JobFailure, JobState
+from cfa.detectors.rules.job_runs import FAILED, UNFINISHED, JobFailure
+from cfa.detectors.rules.job_state import Job, JobState, read_job_state
 from cfa.incidents.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
 from cfa.incidents.incident import (
     FIGURES,
@@ -43,7 +44,7 @@ _SUMMARIES = {FAILED: "the job reported a failure", UNFINISHED: "the job started
 
 
 class _StoredState(msgspec.Struct):
-    jobs: dict[str, JobState] = {}
+    jobs: dict[str, Any] = {}
     open: dict[str, Incident] = {}
     closed: dict[str, Incident] = {}
     listening_at: float = 0.0
@@ -92,7 +93,7 @@ class JobDetector:
 
     def _follow(self, service: str, at: float) -> list[IncidentEvent]:
         """Open, update or close a job's incident to match its state."""
-        failure, incident = self.jobs[service].state.failure, self.open.get(service)
+        failure, incident = self.jobs[service].failure, self.open.get(service)
         if incident is None or incident.job is None:
             return self._open(service, failure, at) if failure else []
         returns = incident.job.returns
@@ -101,7 +102,10 @@ class JobDetector:
         if returns:  # a success since the last failure has left the evidence of a recovery
             since = failure.at if incident.recovery else returns.since
             returns = returns.after(since, at - since)
-        if incident.examples[0].at == failure.at and returns == incident.job.returns:
+        if (incident.examples[0].at, incident.job.since) == (
+            failure.at,
+            failure.since,
+        ) and returns == incident.job.returns:
             return []
         details = self._details(service, failure, returns)
         details["first_failure_at"] = incident.first_failure_at
@@ -174,6 +178,7 @@ class JobDetector:
                 last_success_at=job.state.last_success_at,
                 since=failure.since,
                 exit_status=failure.exit_status,
+                note=failure.note,
                 returns=returns,
             ),
         )
@@ -187,9 +192,9 @@ class JobDetector:
     def is_failing(self, incident: Incident, since: float) -> bool:
         """Return whether a job still fails, after the chance to recover that it has had ``since`` then."""
         job = self.jobs.get(incident.scope["service"])
-        if job is None or job.state.failure is None:
+        if job is None or job.failure is None:
             return False
-        if job.state.failure.at >= since:
+        if job.failure.at >= since:
             return True
         due_at = job.schedule.next_due(since)
         return due_at - since > NEXT_RUN_SECONDS or self.listening_at >= due_at + job.schedule.grace_seconds
@@ -210,7 +215,7 @@ class JobDetector:
         """Restore a decoded :meth:`state`."""
         stored = msgspec.convert(state, _StoredState)
         self.jobs, self.open, self.closed, self.listening_at = {}, stored.open, stored.closed, stored.listening_at
-        self.load_newer(stored.jobs)
+        self.load_newer({name: read_job_state(job) for name, job in stored.jobs.items()})
 
     def load_newer(self, states: Mapping[str, JobState]) -> None:
         """Restore the states of configured jobs that include more pings than the current ones."""

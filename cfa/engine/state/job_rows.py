@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 import msgspec
 
-from cfa.detectors.rules.job_state import JobState
+from cfa.detectors.rules.job_state import JobState, read_job_state
 
 SCHEMA = "CREATE TABLE IF NOT EXISTS jobs (service TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID;"
 
@@ -26,7 +26,7 @@ class JobRows:
         for service, body in self._db.execute("SELECT service, body FROM jobs").fetchall():
             with contextlib.suppress(msgspec.DecodeError, sqlite3.OperationalError):  # damaged, or a full disk
                 if service in services:
-                    states[service] = msgspec.json.decode(body, type=JobState)
+                    states[service] = read_job_state(msgspec.json.decode(body))
                 else:
                     self._db.execute("DELETE FROM jobs WHERE service = ?", (service,))
         return states

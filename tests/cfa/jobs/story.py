@@ -4,6 +4,7 @@ from fivenines_core.wire.ping import Ping
 from tests.cfa.status_story import StatusStory
 from tests.cfa.world import START
 
+FIRST, SECOND = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
 HOUR, DAY = 3_600, 86_400
 TOKEN = "0123456789abcdef0123456789abcdef"
 DAILY = {"every": "24h", "grace": "1h", "token": TOKEN}
@@ -50,6 +51,14 @@ class JobStory(StatusStory):
     def pages(self, destination="log"):
         """Return the hour of each page."""
         return [second / HOUR for kind, second in self.messages(destination) if kind == "trigger"]
+
+
+def after_first_run(heartbeat=NIGHTLY, **settings):
+    """Return a story at hour 10, 02:00, when the job has just pinged."""
+    story = JobStory({"backup": {"heartbeat": heartbeat, "remind": "off", **settings}})
+    story.wait(10 * HOUR)
+    story.ping()
+    return story
 
 
 def _with_checks(services):

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import io
 import json
 import logging
 import re
@@ -11,6 +12,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from aiohttp import web
 from rich.console import Console
 
 from cfa import process
@@ -22,10 +24,11 @@ from cfa.reports.layout import one_line_summary
 from cfa.reports.page import render, render_mail_body
 from dashboards.console import app as console_app
 from dashboards.console import pings as console_pings
+from dashboards.console.engine_client import AlarmEngineClient, Unavailable
 from fivenines.commands.overview import render_overview, render_service_detail
 from fivenines.config import parse
 from fivenines_core.io.listener import listening
-from tests.cfa.jobs.story import DAY, HOUR, TOKEN
+from tests.cfa.jobs.story import DAY, FIRST, HOUR, SECOND, TOKEN
 from tests.cfa.shell_world import FakeCollector, eventually, serving
 from tests.cfa.test_pair import leasing
 from tests.cfa.world import START
@@ -140,9 +143,8 @@ async def test_bad_requests_change_nothing_and_never_repeat_the_token(site, capl
     async with site.engine():
         assert await site.ping(token=TOKEN[:-1]) == (404, "not found")
         assert await site.ping(token=TOKEN.upper()) == (404, "not found")
-        for suffix in ("/stop", "/fail/", "/-1", "/%0A", "/%D9%A3", "/" + "9" * 5000):
+        for suffix in ("/stop", "/fail/", "/-", "/1.5", "/%0A", "/%D9%A3", "/" + "9" * 5000):
             assert await site.ping(suffix) == (404, "not found")
-        assert await site.ping("/256") == (400, "invalid url format")
         assert await site.ping("?rid=7") == (400, "invalid uuid format")
         assert await site.ping(method="DELETE") == (405, "method not allowed")
         assert site.job().state == "new"
@@ -172,7 +174,7 @@ async def test_a_failure_quotes_the_end_of_its_output_everywhere_as_text_and_wit
 
 
 async def test_an_endless_body_is_cut_off_and_the_ping_counts(site, monkeypatch):
-    monkeypatch.setattr(console_pings, "MAX_BODY_BYTES", 100_000)
+    monkeypatch.setattr(console_pings, "BODY_SECONDS", 0.05)
 
     async def endless():
         while True:
@@ -238,19 +240,81 @@ async def test_a_ping_that_cannot_be_stored_is_not_confirmed(site, monkeypatch):
         raise sqlite3.OperationalError("database or disk is full")
 
     monkeypatch.setattr("cfa.api.pings.STORE_SECONDS", 0.05)
-    monkeypatch.setattr(console_pings, "RETRY_DELAYS", ())
+    monkeypatch.setattr(console_pings, "HOLD_SECONDS", 0.2)
     async with site.engine():
         monkeypatch.setattr(site.store, "apply", full_disk)
         assert (await site.ping())[0] == 503
     assert (await site.ping())[0] == 503
 
 
-async def test_a_ping_waits_for_an_engine_that_restarts(site, monkeypatch):
-    monkeypatch.setattr(console_pings, "RETRY_DELAYS", (0.05,) * 1000)
-    ping = asyncio.create_task(site.ping())
-    await asyncio.sleep(0.1)
+async def test_pings_wait_for_an_engine_that_restarts_and_keep_their_order(site, monkeypatch):
+    refused, send = [], AlarmEngineClient.send_ping
+
+    async def note_refusals(client, request):
+        try:
+            return await send(client, request)
+        except Unavailable:
+            refused.append(request.ping.kind)
+            raise
+
+    monkeypatch.setattr(AlarmEngineClient, "send_ping", note_refusals)
+    start = asyncio.create_task(site.ping("/start"))
+    await eventually(lambda: refused)
     async with site.engine():
-        assert await ping == (200, "OK")
+        assert (await site.ping(), await start) == ((200, "OK"),) * 2
+        assert site.job().state == "healthy"
+
+
+async def test_a_ping_waits_while_no_engine_of_a_pair_is_active(site):
+    statuses = [200, 503]
+
+    async def respond(_):
+        return web.json_response({"detail": "no alarm engine is active"}, status=statuses.pop())
+
+    standby = web.Application()
+    standby.router.add_post("/v1/ping", respond)
+    async with listening(standby, "127.0.0.1", site.config.cfa.port):
+        assert (await site.ping(), statuses) == ((200, "OK"), [])
+
+
+async def test_a_job_that_is_limited_to_post_ignores_a_link_preview(site):
+    jobs = site.config.cfa.jobs
+    jobs["backup"] = jobs["backup"].model_copy(update={"methods": "POST"})
+    async with site.engine():
+        assert await site.ping("/fail", "POST") == (200, "OK")
+        for method in ("GET", "HEAD"):
+            url = f"http://127.0.0.1:{site.config.console.port}/ping/{TOKEN}"
+            async with site.session.request(method, url) as response:
+                assert (response.status, response.headers["Allow"]) == (405, "POST")
+        assert (site.job().state, await site.pages()) == ("failing", ["trigger"])
+
+
+async def test_any_exit_status_is_a_failure_that_keeps_its_number(site):
+    async with site.engine() as engine:
+        for status in (-1, 256, 3010, 3221225477, -(2**63), 2**64):
+            site.now += 1
+            assert await site.ping(f"/{status}") == (200, "OK")
+            (incident,) = engine.evaluator.incidents()
+            assert (incident.job.exit_status, incident.job.since) == (status if status < 2**63 else None, site.now)
+
+
+async def test_the_last_line_of_a_long_log_is_quoted(site):
+    async with site.engine() as engine:
+        await site.ping("/1", "POST", data=io.BytesIO(b"copied a row\n" * 1_200_000 + b"disk full\n"))
+        assert engine.evaluator.incidents()[0].examples[0].body.endswith("a row disk full")
+
+
+async def test_overlapping_runs_survive_kill_9(site):
+    async with site.engine():
+        for run_id in (FIRST, SECOND):
+            await site.ping(f"/start?rid={run_id}")
+            await site.ping(f"/log?rid={run_id}", "POST", data=f"log {run_id[0]}")
+        site.copy_as_killed("killed")
+    site.now += 60
+    async with site.engine("killed") as engine:
+        await site.ping(f"/1?rid={FIRST}")
+        assert engine.evaluator.incidents()[0].examples[0].body == "log 1"
+        assert (site.job().last_run_seconds, site.job().started_at) == (60, START)
 
 
 async def test_many_pings_in_the_same_second_are_all_stored(site):
@@ -262,6 +326,8 @@ async def test_many_pings_in_the_same_second_are_all_stored(site):
 @pytest.mark.slow
 async def test_a_standby_relays_pings_and_takes_over_their_state(site):
     ports, ping = {"a": site.config.cfa.port, "b": free_port()}, {"token": TOKEN, "ping": {"kind": "fail"}}
+
+    site.config.cfa.jobs["backup"] = site.config.cfa.jobs["backup"].model_copy(update={"methods": "POST"})
 
     def member(name, peer, collector):
         pair = Pair(
@@ -288,11 +354,12 @@ async def test_a_standby_relays_pings_and_takes_over_their_state(site):
                 await asyncio.sleep(0.2)
             await standby.enter_async_context(member("a", "b", collector))
             await until("/v1/status", '"holder": "b"')
-            assert await site.ping("/7") == (200, "OK")
+            assert await site.ping("/7", "POST") == (200, "OK")
+            assert (await site.ping())[0] == 405
             assert await site.ping(token="x" * 32) == (404, "not found")
             await until("/v1/incidents", "job reported a failure")
         await until("/v1/services", '"failing"')
-        assert await site.ping() == (200, "OK")
+        assert await site.ping(method="POST") == (200, "OK")
         pages = json.loads(await site.get("/v1/pages", "cfa"))["pages"]
     assert [page["event"] for page in pages] == ["resolve", "trigger"]
 

@@ -9,18 +9,9 @@ from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from fivenines_core.model.job_schedule import JobSchedule
 from tests.cfa.checks.story import down
-from tests.cfa.jobs.story import DAILY, DAY, HOUR, NIGHTLY, TOKEN, JobStory
+from tests.cfa.jobs.story import DAILY, DAY, HOUR, NIGHTLY, TOKEN, JobStory, after_first_run
 
-FIRST, SECOND = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
 BOTH = pytest.mark.parametrize("heartbeat", [DAILY, NIGHTLY], ids=["every", "cron"])
-
-
-def after_first_run(heartbeat=NIGHTLY, **settings):
-    """Return a story at hour 10, 02:00, when the job has just pinged."""
-    story = JobStory({"backup": {"heartbeat": heartbeat, "remind": "off", **settings}})
-    story.wait(10 * HOUR)
-    story.ping()
-    return story
 
 
 def last_text(story):
@@ -106,17 +97,37 @@ def test_starts_and_logs_do_not_stand_in_for_a_success():
     assert story.pages() == [35]
 
 
-def test_the_end_of_an_earlier_run_does_not_end_a_later_one():
+@BOTH
+@pytest.mark.parametrize("before_deadline", [HOUR + 1, 600, 1])
+def test_a_reload_excuses_nothing(heartbeat, before_deadline):
+    story = after_first_run(heartbeat)
+    story.wait(DAY + HOUR - before_deadline)
+    story.switch_off(15)
+    story.wait(before_deadline + 5, step=5)
+    assert story.pages() == [pytest.approx(35, abs=20 / HOUR)]
+
+
+def test_a_ping_that_is_held_across_its_deadline_is_in_time():
     story = after_first_run()
-    story.ping("start", run_id=FIRST)
-    story.ping("start", run_id=SECOND)
-    story.ping(run_id=FIRST)
-    story.wait(2 * HOUR)
-    assert story.pages() == [11]
+    story.wait(DAY + HOUR - 2)
+    story.switch_off(4)
+    story.wait(1)
+    story.ping()
+    story.wait(HOUR)
+    assert story.sent == []
+
+
+def test_one_reload_after_another_postpones_a_deadline_once():
+    story = after_first_run()
+    story.wait(DAY + HOUR - 2)
+    for _ in range(3):
+        story.switch_off(4)
+        story.wait(1)
+    assert story.messages("log") == [("trigger", 35 * HOUR + 7)]
 
 
 @BOTH
-@pytest.mark.parametrize("off", [2, 600, 5 * HOUR, 6 * DAY + 5 * HOUR])
+@pytest.mark.parametrize("off", [16, 600, 5 * HOUR, 6 * DAY + 5 * HOUR])
 def test_a_ping_that_was_lost_pages_nobody_but_a_dead_job_still_does(heartbeat, off):
     for is_alive in (True, False):
         story = after_first_run(heartbeat)
@@ -146,8 +157,8 @@ def test_two_lost_pings_in_a_row_page_nobody(heartbeat):
     story = after_first_run(heartbeat)
     story.wait(DAY - 5)
     for _ in range(2):
-        story.switch_off(10)
-        story.wait(DAY - 10)
+        story.switch_off(20)
+        story.wait(DAY - 20)
     story.ping()
     assert story.sent == []
 
@@ -156,8 +167,8 @@ def test_two_lost_pings_in_a_row_page_nobody(heartbeat):
 def test_restarts_every_twenty_minutes_delay_the_page_by_two_beats(heartbeat):
     story = after_first_run(heartbeat)
     while story.second < 5 * DAY:
-        story.wait(1190)
-        story.second += 10
+        story.wait(1180)
+        story.second += 20
         story.evaluator.jobs.resume(story.now)
     assert story.pages() == [pytest.approx(10 + 3 * 24 + 2, abs=1.1)]
 
@@ -169,16 +180,6 @@ def test_a_restart_that_covers_every_deadline_does_not_hide_a_dead_job(heartbeat
         story.wait(int(story.job().next_due_at - story.now) - 120)
         story.switch_off(300)
     assert story.pages() == [pytest.approx(10 + 3 * 24, abs=0.2)]
-
-
-def test_the_end_of_a_run_may_be_lost_too():
-    story = after_first_run()
-    story.wait(DAY)
-    story.ping("start")
-    story.wait(600)
-    story.switch_off(60)
-    story.wait(20 * HOUR)
-    assert story.sent == []
 
 
 def test_a_run_that_starts_late_after_downtime_has_its_whole_grace():

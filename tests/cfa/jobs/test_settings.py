@@ -23,6 +23,7 @@ def config_of(**heartbeats):
         ({"every": "1h"}, "openssl rand"),
         ({"every": "1h", "token": TOKEN[:12]}, "16 to 128"),
         ({"every": "1h", "token": f"{TOKEN}/x"}, "16 to 128"),
+        ({"every": "1h", "methods": "GET", "token": TOKEN}, "POST"),
         ({"every": "1h", "grace": 0, "token": TOKEN}, "at least 1s"),
         ({"every": "1h", "time_zone": "Asia/Tokyo", "token": TOKEN}, "applies to cron"),
         ({"cron": "0 0 2 * * *", "token": TOKEN}, "five fields, not 6"),
@@ -42,9 +43,10 @@ def test_commands_say_how_to_ping_and_which_tokens_cannot_work(tmp_path):
     (tmp_path / "good").write_text(f"{TOKEN}\n")
     (tmp_path / "short").write_text("hunter2\n")
     files = {name: {"every": "1h", "token_file": str(tmp_path / name)} for name in ("good", "short", "missing")}
-    config = config_of(**files, twin={"cron": "@daily", "token": TOKEN})
+    config = config_of(**files, twin={"cron": "@daily", "methods": "POST", "token": TOKEN})
     good, short, missing, twin = results = check_jobs(config)
     assert (good.error, good.command.endswith(f":8080/ping/$(cat {tmp_path}/good)")) == (None, True)
+    assert ("-X POST" in good.command, "-X POST" in twin.command) == (False, True)
     assert "16 to 128" in short.error
     assert "cannot be read" in missing.error
     assert "good has the same token" in twin.error

@@ -1,0 +1,117 @@
+"""Keep the runs of one job apart, each with its own start and output, until it ends or times out (pure)."""
+
+from typing import TypeVar
+
+import msgspec
+
+from fivenines_core.wire.ping import Ping
+
+T = TypeVar("T")
+
+MISSED, NEVER_PINGED, FAILED, UNFINISHED = "job_missed", "job_never_pinged", "job_failed", "job_unfinished"
+NO_ID = ""
+"""The id of the run whose pings have none. Such runs cannot be told apart, so a start replaces the previous one."""
+MAX_RUNS = 100
+LATE_START_SECONDS = 600.0
+"""A start that arrives this soon after the end of its run was delayed or repeated on the way."""
+HUNG_SECONDS = 600.0
+"""For this long after a run has timed out, the success of another run does not make up for it."""
+TOO_MANY_RUNS = f"more than {MAX_RUNS} runs were open at once, and this was the oldest"
+END_MAY_BE_LOST = "fivenines was off during this run, so its end may have been lost"
+
+
+class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
+    """A failure, noticed ``at``. ``since`` is when the ping was due, or when the unfinished run started."""
+
+    reason: str
+    at: float
+    since: float
+    exit_status: int | None = None
+    output: str = ""
+    note: str | None = None
+
+
+class Run(msgspec.Struct, kw_only=True):
+    """A run that has started. ``output`` is the latest that it has logged, and ``note`` goes into its page."""
+
+    started_at: float
+    output: str = ""
+    note: str | None = None
+
+
+class Runs(msgspec.Struct, kw_only=True):
+    """A job's runs by their id, oldest first, and at most :data:`MAX_RUNS` of each kind.
+
+    * ``open``: runs that have started, and have neither ended nor timed out.
+    * ``hung``: runs that have timed out, and still count against the job.
+    * ``logged``: the output of runs that are not open.
+    * ``ended_at``: when the latest runs ended.
+    """
+
+    open: dict[str, Run] = {}
+    hung: dict[str, JobFailure] = {}
+    logged: dict[str, str] = {}
+    ended_at: dict[str, float] = {}
+
+    @property
+    def oldest_start(self) -> float | None:
+        """The start of the oldest open run."""
+        return next((run.started_at for run in self.open.values()), None)
+
+    def start(self, run_id: str, at: float) -> None:
+        """Open a run, unless it is open already or has just ended."""
+        if run_id == NO_ID:
+            self.open.pop(NO_ID, None)
+        self.logged.pop(NO_ID, None)
+        has_just_ended = run_id in self.ended_at and at - self.ended_at[run_id] <= LATE_START_SECONDS
+        if run_id not in self.open and not has_just_ended:
+            self.open[run_id] = Run(started_at=at, output=self.logged.pop(run_id, ""))
+
+    def log(self, ping: Ping) -> None:
+        """Keep a run's latest output."""
+        run_id = self._id_of(ping)
+        if run_id in self.open:
+            self.open[run_id].output = ping.output or self.open[run_id].output
+        elif ping.output:
+            _remember(self.logged, run_id, ping.output)
+
+    def end(self, ping: Ping, at: float) -> tuple[float | None, str]:
+        """Close a run, and return its start, if that is known, and its output."""
+        run_id = self._id_of(ping)
+        run, hung, logged = self.open.pop(run_id, None), self.hung.pop(run_id, None), self.logged.pop(run_id, "")
+        if run_id != NO_ID:
+            _remember(self.ended_at, run_id, at)
+        started_at, output = (run.started_at, run.output) if run else (hung.since, hung.output) if hung else (None, "")
+        return started_at, ping.output or logged or output
+
+    def _id_of(self, ping: Ping) -> str:
+        """Return the id of a ping's run. Without one, it is the only run that the ping can be about."""
+        candidates = self.open or self.hung
+        is_unambiguous = len(candidates) == 1 and NO_ID not in self.hung
+        return ping.run_id or (next(iter(candidates)) if is_unambiguous else NO_ID)
+
+    def time_out_oldest(self, at: float, note: str | None = None) -> JobFailure:
+        """Count the oldest open run as hung, and return its failure."""
+        run = self.open.pop(run_id := next(iter(self.open)))
+        failure = JobFailure(reason=UNFINISHED, at=at, since=run.started_at, output=run.output, note=note or run.note)
+        _remember(self.hung, run_id, failure)
+        return failure
+
+    def forget_old_hangs(self, at: float) -> None:
+        """Stop counting the runs that timed out at least :data:`HUNG_SECONDS` ago."""
+        self.hung = {run_id: failure for run_id, failure in self.hung.items() if at - failure.at < HUNG_SECONDS}
+
+    def set_back(self, at: float) -> None:
+        """Move the times that lie after ``at`` to it, because the clock was corrected."""
+        for run in self.open.values():
+            run.started_at = min(run.started_at, at)
+        self.hung = {key: msgspec.structs.replace(hung, at=min(hung.at, at)) for key, hung in self.hung.items()}
+        self.ended_at = {}
+
+
+def _remember(latest: dict[str, T], run_id: str, value: T) -> None:
+    """Make this the newest entry, and drop the oldest if there are too many."""
+    latest.pop(run_id, None)
+    latest[run_id] = value
+    if len(latest) > MAX_RUNS:
+        del latest[next(iter(latest))]
