@@ -9,8 +9,9 @@ from canary.config import CanaryConfig
 from canary.kinds.http import HttpCheck
 from canary.schedule.check_retries import CheckRetries
 from canary.schedule.extra_probes import Confirmer
-from canary.schedule.known_checks import KnownChecks
+from canary.schedule.known_checks import record_checks
 from canary.schedule.plan import cells
+from canary.schedule.retry_policy import Trigger
 from canary.web.retry_after import pause_seconds
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.confirmation import ConfirmationRequest
@@ -83,27 +84,30 @@ def test_without_a_budget_nothing_is_retried() -> None:
 def test_first_probes_are_spread_and_give_way_to_planned_ones() -> None:
     checks = (http("frequent", cadence_seconds=1.0), *(http(f"shop{n}") for n in range(500)))
     retries = CheckRetries(CanaryConfig(checks=checks))
-    retries.request_first_probes((check.name for check in checks), 0.0)
+    retries.request_soon((check.name for check in checks), Trigger.NEW_CHECK, 0.0)
     assert due(retries, 0.0) == ["shop0"]
     assert len(due(retries, 1.01)) == 50
     retries.record_result("shop499", "192.0.2.1:80", is_bad=False, started=2.0, ended=2.0, is_planned=True)
     assert len(due(retries, 60.0)) == 448
 
 
-def test_a_reload_probes_what_is_new_changed_or_failing(tmp_path: Path) -> None:
-    path, kept = tmp_path / "checks.json", (http("healthy"), http("failing"), http("order", method="POST"))
-    before = KnownChecks((*kept, http("changed")), path)
-    assert before.record_start(1000.0) == ["healthy", "failing", "order", "changed"]
-    before.record_stop({"healthy", "order", "changed"}, 2000.0)
-    after = KnownChecks((*kept, http("changed", method="PUT"), http("new")), path)
-    assert after.record_start(2001.0) == ["changed", "new", "failing"]
+def test_only_new_and_changed_checks_are_new(tmp_path: Path) -> None:
+    path, kept = tmp_path / "checks.json", (http("shop"), http("order", method="POST"))
+    assert record_checks((*kept, http("changed")), path) == ["shop", "order", "changed"]
+    assert record_checks((*kept, http("changed", method="PUT"), http("new")), path) == ["changed", "new"]
 
 
-def test_a_restart_does_not_repeat_a_write(tmp_path: Path) -> None:
-    checks = (http("shop"), http("order", method="POST"))
-    KnownChecks(checks, tmp_path / "checks.json").record_start(1000.0)
-    for path in (tmp_path / "checks.json", tmp_path / "missing" / "checks.json", None):
-        assert KnownChecks(checks, path).record_start(1001.0) == ["shop"]
+def test_a_write_is_never_new_where_nothing_can_be_recorded(tmp_path: Path) -> None:
+    for path in (tmp_path / "missing" / "checks.json", None):
+        assert record_checks((http("shop"), http("order", method="POST")), path) == ["shop"]
+
+
+def test_a_retry_that_was_not_sent_is_not_spent() -> None:
+    retries = CheckRetries(CanaryConfig(checks=(http("order", method="POST", retries=1, cadence_seconds=60.0),)))
+    retries.record_result("order", None, is_bad=True, started=0.0, ended=0.0, is_planned=True)
+    assert due(retries, 1.0) == ["order"]
+    retries.record_no_result("order", None, "still_running", 1.0, is_planned=False)
+    assert (due(retries, 2.0), due(retries, 59.0)) == (["order"], [])
 
 
 @pytest.mark.parametrize(

@@ -25,27 +25,24 @@ def check(**changes: object) -> SelfCheckResult:
 def test_two_failures_in_a_row_recuse(bad: SelfCheckResult, reason: str) -> None:
     """One bad look is a doubt, the second a verdict with its reason; five good seconds later it is over."""
     host_health = HostHealth()
-    assert not host_health.step(bad, 0.0).recused
+    assert host_health.step(bad, 0.0) == ()
     assert host_health.suspicious
-    standing = host_health.step(bad, 1.0)
-    assert (standing.recused, standing.reasons, standing.changed) == (True, (reason,), True)
-    assert host_health.step(GOOD, 5.9).recused
-    standing = host_health.step(GOOD, 6.0)
-    assert (standing.recused, standing.changed) == (False, True)
+    assert host_health.step(bad, 1.0) == host_health.step(GOOD, 5.9) == (reason,)
+    assert host_health.step(GOOD, 6.0) == ()
 
 
 def test_a_bad_look_between_good_ones_does_not_recuse() -> None:
     """Failures must follow each other."""
     host_health = HostHealth()
     for at in range(0, 10, 2):
-        assert not host_health.step(check(loopback=EchoResult.SILENT), at).recused
-        assert not host_health.step(GOOD, at + 1).recused
+        assert not host_health.step(check(loopback=EchoResult.SILENT), at)
+        assert not host_health.step(GOOD, at + 1)
 
 
 def test_a_stalled_loop_recuses_at_once() -> None:
     """Half a second of lag needs no second look."""
-    assert HostHealth().step(check(lag_ms=501.0), 0.0).reasons == ("loop_lag",)
-    assert not HostHealth().step(check(lag_ms=499.0), 0.0).recused
+    assert HostHealth().step(check(lag_ms=501.0), 0.0) == ("loop_lag",)
+    assert not HostHealth().step(check(lag_ms=499.0), 0.0)
 
 
 @pytest.mark.parametrize(
@@ -77,10 +74,10 @@ def test_a_suspended_machine_has_stood_still_though_its_clock_says_nothing(monke
     ticker = selfcheck.LagTicker()
     ticker.worst_ms("host")
     ticker._expected = now = 100.0
-    assert not ticker.explains_failure(now - 1.0, now - 0.05, is_timeout=True)
+    assert not ticker.stalls(now - 0.05).explains_failure(now - 1.0, now - 0.05, is_timeout=True)
     slept = 600.0
-    assert ticker.explains_failure(now - 1.0, now - 0.04, is_timeout=False)
-    assert not ticker.explains_failure(now + 0.1, now + 0.2, is_timeout=False)
+    assert ticker.stalls(now - 0.04).explains_failure(now - 1.0, now - 0.04, is_timeout=False)
+    assert not ticker.stalls(now + 0.2).explains_failure(now + 0.1, now + 0.2, is_timeout=False)
     assert ticker.worst_ms("host") == pytest.approx(600_000.0, rel=0.01)
 
 

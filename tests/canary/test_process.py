@@ -40,7 +40,7 @@ from tests.timing import stopwatch
 @pytest.fixture
 def tireless(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nobody is recused because the machine stood still for a moment: true as it would be, it is not what these tests are about."""
-    monkeypatch.setattr("canary.host._lag_limit_ms", lambda _: math.inf)
+    monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
 
 
 def free_ports(zones: tuple[str, ...] = ("az1", "az2", "az3")) -> dict[str, int]:

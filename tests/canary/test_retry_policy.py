@@ -85,7 +85,7 @@ def failed_once(policy: RetryPolicy, address: str | None = ADDRESS) -> RetryPoli
 
 
 def test_a_rare_check_is_confirmed_then_backed_off_and_its_recovery_confirmed() -> None:
-    expected = [0.25, 3, 6, 12, 30, 60, 90, 120, 150, 158]
+    expected = [0.25, 3, 6, 12, 30, 60, 90, 120, 150, 160]
     assert extra(run(settings(), down_until(140), 600)) == pytest.approx(expected, abs=0.1)
 
 

@@ -35,8 +35,23 @@ def test_another_failure_counts_unless_the_process_stood_still():
     assert not stalled((0.0, 5.0)).explains_failure(5.0, 5.1, is_timeout=False)
 
 
+@pytest.mark.parametrize(
+    ("stalls", "ended", "timeout", "is_explained"),
+    [
+        ([(1.0, 4.0)], 5.0, 2, False),
+        ([(1.0, 4.0)], 4.0, 2, True),  # something else than the deadline gave up
+        ([], 1.0, 30, False),
+        ([(1.0, 9.0)], 10.0, 2, True),
+        ([(1.0, 9.0), (21.0, 29.0)], 46.0, 30, False),
+    ],
+)
+def test_a_timeout_of_a_check_counts_if_its_stalls_were_made_up_for(stalls, ended, timeout, is_explained):
+    assert stalled(*stalls).explains_timeout(0.0, ended, timeout) == is_explained
+
+
 def test_a_stall_that_several_probes_see_is_counted_once():
     assert stalled((1.0, 1.5), (1.0, 1.6), (1.0, 1.55)).lost_seconds(1.0, 10.0) == pytest.approx(0.6)
+    assert stalled((1.0, 1.5), (1.0, 1.6), (1.0, 1.55)).total_seconds == pytest.approx(0.6 + LAG_TICK_SECONDS / 2)
 
 
 def test_a_fast_service_is_not_slow_if_the_canary_stalls_at_every_round_trip():

@@ -13,6 +13,7 @@ from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.decision import GateInputs, GateQuery, GateResponse, decide
 from cfa.deployments.gate.history import FAILED, SAVED_SERVICES, VersionHistory
 from cfa.engine.evaluator import Evaluator
+from fivenines.config import parse
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.cfa.test_cfa_server import config_for, get
@@ -129,15 +130,18 @@ def test_servers_that_count_no_failure_do_not_outvote_canaries_that_cannot_reach
     assert (answer.decision, answer.reason[:8]) == ("roll_back", "canaries")
 
 
-def test_a_recused_canary_takes_back_its_last_minute_and_counts_no_more() -> None:
-    judge = Evaluator(CfaConfig())
-    failed = {Outcome.TIMEOUT: 1}
-    judge.step(entry(DEPLOYED - 100, "2", {Outcome.SUCCESS: 3}))
-    judge.step(entry(DEPLOYED, "2", failed))
-    assert judge.versions.counts("shop", judge.at)["canaries"]["2"][:, FAILED].sum() == 1
-    judge.step(replace(entry(DEPLOYED + 1, "2", failed), health=(Health(host="a", zone="z", at=0, recused=True),)))
-    judge.step(entry(DEPLOYED + 2, "2", failed))
-    assert judge.versions.counts("shop", judge.at)["canaries"]["2"].sum() == 3
+@pytest.mark.parametrize(("operation", "kept"), [(OperationClass.WRITE, 3), (OperationClass.CHECK, 6)])
+def test_a_recused_canary_takes_back_its_last_minute_of_tables_only(operation: OperationClass, kept: int) -> None:
+    judge = Evaluator(parse("services: {shop: 'http://shop.example/'}", "gate.yaml").cfa)
+    failed, series = {Outcome.TIMEOUT: 1}, replace(SHOP, operation=operation)
+    service = "shop" if operation is OperationClass.CHECK else None
+    judge.step(entry(DEPLOYED - 100, "2", {Outcome.SUCCESS: 3}, series=series))
+    judge.step(entry(DEPLOYED, "2", failed, series=series))
+    assert judge.versions.counts(service, judge.at)["canaries"]["2"][:, FAILED].sum() == 1
+    health = (Health(host="a", zone="z", at=0, recused=True),)
+    judge.step(replace(entry(DEPLOYED + 1, "2", failed, series=series), health=health))
+    judge.step(entry(DEPLOYED + 2, "2", failed, series=series))
+    assert judge.versions.counts(service, judge.at)["canaries"]["2"].sum() == kept
 
 
 @pytest.mark.slow

@@ -3,6 +3,7 @@
 import sqlite3
 import zlib
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -128,6 +129,13 @@ async def test_a_recused_host_is_counted_apart(ledger: Ledger, reader: LedgerRea
         (False, ()),
     ]
     assert {f.recused for f in await reader.failures(0, NOW + 100, 10)} == {True, False}
+
+
+async def test_the_checks_of_a_recused_host_count(ledger: Ledger, reader: LedgerReader) -> None:
+    (table,) = make_batch(at=NOW).readings
+    check = replace(table, series=replace(table.series, operation=OperationClass.CHECK))
+    ledger.apply([make_batch(at=NOW, readings=(table, check), health=make_health(NOW, recused=True))], at=NOW)
+    assert {row.series.operation: row.recused for row in await rows_of(reader)} == {"write": True, "check": False}
 
 
 async def test_unobserved_probes_are_added_up_by_interval(ledger: Ledger, reader: LedgerReader) -> None:

@@ -4,7 +4,7 @@ import time
 
 from cfa.feeds.collector_client import CollectorClient
 from collector.ingest import overload
-from collector.ingest.overload import FORGET_SECONDS, OVER_SECONDS, Overloads
+from collector.ingest.overload import OVER_SECONDS, REMOVED_SECONDS, Overloads
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome
 from fivenines_core.wire.series import Reading, Unobserved
@@ -37,14 +37,20 @@ def test_a_check_without_results_is_an_overload_though_others_have_results():
 def test_single_losses_one_long_pause_and_other_reasons_are_no_overload():
     overloads = Overloads()
     batches = [batch(["a"] * 60, reason="late"), batch(), batch(results=["a"]), batch(["a"]), batch(results=["a"])]
-    batches += [batch(["a"], reason="key_missing")] * 2 + [batch(["a"], health=make_health(0.0, recused=True))] * 2
+    batches += [batch(["a"], reason="key_missing")] * 2
     assert {overloads.step(one, number * 100.0) for number, one in enumerate(batches)} == {None}
 
 
 def test_a_removed_check_does_not_keep_its_host_overloaded():
     overloads = Overloads()
     assert [overloads.step(batch(["a"]), at) for at in (0, 60)] == [None, True]
-    assert overloads.step(batch(), 61 + FORGET_SECONDS) is False
+    assert overloads.step(batch(), 61 + REMOVED_SECONDS) is False
+
+
+def test_a_rare_check_and_one_of_an_untrusted_host_are_overloads_too():
+    overloads, health = Overloads(), make_health(0.0, recused=True)
+    steps = [(batch(["daily"], health=health), 0), (batch(), 80_000), (batch(["daily"], health=health), 86_400)]
+    assert [overloads.step(*step) for step in steps] == [None, None, True]
 
 
 async def test_the_collector_reports_the_trouble_and_its_end(client, monkeypatch):

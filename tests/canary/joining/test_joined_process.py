@@ -24,7 +24,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 async def scene(tmp_path, monkeypatch):
-    monkeypatch.setattr("canary.host._lag_limit_ms", lambda _: math.inf)
+    monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
     async with collector_server() as collector:
         centre = Centre(tmp_path / "centre", collector.url)
         token = token_of(centre, centre.add("far"))

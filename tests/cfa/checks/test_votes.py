@@ -1,0 +1,132 @@
+"""Who votes, what confirms a recovery, and which failures are the present."""
+
+import zlib
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from cfa.engine.evaluator import Evaluator
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry, Health
+from tests.cfa.checks.story import Story, down
+from tests.cfa.world import START
+
+HOURLY = {"every": "1h", "page_after": "3s"}
+
+
+def play(story, seconds, results, *, silent=lambda _second, _location: False):
+    """Let every location report each second. ``results`` maps (second, location) to whether a probe then fails."""
+    for second in range(story.second, story.second + seconds):
+        for location in (name for name in story.locations if not silent(second, name)):
+            fails = results.get((second, location))
+            story.deliver(
+                location,
+                [] if fails is None else story.readings(second, location, lambda _, fails=fails: fails, second),
+            )
+        story.second += 1
+
+
+def failures(location, *seconds):
+    return {(second, location): True for second in seconds}
+
+
+@pytest.mark.parametrize(("dies_at", "pages_at"), [(10, 103), (98, 113), (None, None)])
+def test_a_good_vote_holds_only_while_its_location_reports(dies_at, pages_at):
+    story = Story({"shop": HOURLY | {"method": "POST"}}, locations=("az1", "az2"))
+    results = {(0, "az1"): False, (0, "az2"): False} | failures("az1", 100, 101, 103)
+    play(story, 200, results, silent=lambda second, name: name == "az2" and second >= (dies_at or 999))
+    pages = [second for kind, second in story.messages() if kind == "trigger"]
+    assert pages == ([pages_at] if pages_at else [])
+
+
+def test_a_vote_that_lapses_long_after_the_last_retry_still_pages():
+    story = Story({"shop": HOURLY | {"method": "POST"}}, locations=("az1", "az2"))
+    results = {(0, "az1"): False, (0, "az2"): False} | failures("az1", 10, 11, 13)
+    play(story, 100, results, silent=lambda second, name: name == "az2" and second >= 60)
+    assert story.messages()[0] == ("trigger", 75)
+
+
+def test_a_gap_in_the_whole_feed_takes_no_vote_away_and_gives_none_back():
+    story = Story({"shop": HOURLY}, locations=("az1", "az2"))
+    results = {(0, "az1"): False, (0, "az2"): False} | failures("az1", 100, 101, 104, 108)
+    play(story, 140, results, silent=lambda second, name: 10 <= second < (100 if name == "az1" else 110))
+    assert story.kinds() == []
+    story = Story({"shop": HOURLY}, locations=("az1", "az2"))
+    play(story, 110, results, silent=lambda second, name: 50 <= second < 100 or (name == "az2" and second > 5))
+    assert story.messages() == [("trigger", 104)]
+
+
+@pytest.mark.parametrize(
+    ("settings", "later", "resolved_at"),
+    [
+        ({}, {}, None),
+        ({}, {29: False}, None),
+        ({}, {30: False}, 30),
+        ({}, {25: True, 30: False}, None),
+        ({"method": "POST"}, {}, 43),
+        ({"retries": 0}, {}, 43),
+        ({"method": "POST"}, {30: False}, 30),
+    ],
+)
+def test_a_recovery_needs_a_second_good_result_unless_retries_are_limited(settings, later, resolved_at):
+    story = Story({"shop": HOURLY | {"within": "10s"} | settings})
+    play(
+        story,
+        120,
+        failures("az1", 0, 1, 4) | {(second, "az1"): fails for second, fails in ({20: False} | later).items()},
+    )
+    assert story.messages() == [("trigger", 4), *([("resolve", resolved_at)] if resolved_at else [])]
+
+
+def test_a_location_ticket_needs_a_second_good_result_too():
+    story = Story({"shop": HOURLY}, locations=("az1", "az2", "az3"))
+    results = {(5, "az2"): False, (5, "az3"): False, (50, "az1"): False} | failures("az1", 0, 10, 35)
+    play(story, 100, results)
+    assert story.kinds() == ["ticket"]
+    play(story, 2, {(100, "az1"): False})
+    assert story.news()[1:] == [("ticket", "recovered", 100)]
+
+
+def test_spooled_failures_page_once_no_later_result_can_be_on_its_way():
+    story = Story({"shop": HOURLY | {"method": "POST"}})
+    play(story, 300, {(0, "az1"): False}, silent=lambda second, _: second > 5)
+    story.deliver("az1", [each for at in (100, 101, 104) for each in story.readings(at, "az1", down("shop"), at)])
+    play(story, 30, {})
+    assert story.messages() == [("trigger", 315)]
+
+
+def test_timeouts_that_stalls_have_extended_are_no_backlog():
+    story = Story({"shop": {"within": "30s"}})
+    story.failure_of = lambda _: {"total_ms": 55_000.0}
+    story.run(5)
+    for second in range(5, 70):
+        story.second = second
+        story.deliver("az1", story.readings(second - 55, "az1", down("shop")) if second >= 60 else [])
+    assert story.messages() == [("trigger", 63)]
+
+
+def test_the_checks_of_an_untrusted_host_page_and_count():
+    story = Story({"shop": {}})
+    for second in range(5):
+        at, host = START + second + 0.5, "az1-canary-1"
+        readings = tuple(story.readings(second, "az1", down("shop")))
+        entry = FeedEntry(
+            cursor=second, received_at=at, host=host, zone="az1", vantage=Vantage.CANARY, readings=readings
+        )
+        story.evaluator.step(replace(entry, health=(Health(host=host, zone="az1", at=at, recused=second > 0),)))
+    assert story.evaluator.checks.status("shop", at).state == "firing"
+    assert story.evaluator.statistics.windows.sums[0, :, :, 1].sum(axis=1).max() == 5
+
+
+def test_each_kind_of_alert_goes_on_from_a_snapshot_of_version_12():
+    """Release 7a433890 wrote it at 600 s: shop is down, blog fails now and then, and az1 cannot reach wiki."""
+    story = Story({"blog": {}, "shop": {}, "wiki": {}}, locations=("az1", "az2", "az3"))
+    snapshot = (Path(__file__).parents[2] / "scripts/snapshots/three_kinds.12").read_bytes()
+    story.evaluator = Evaluator.restore(story.config.cfa, zlib.decompress(snapshot))
+    story.upgrade(600, [])
+    before = {each.id: each.reason for each in story.evaluator.incidents() if each.state == "open"}
+    assert sorted(before.values()) == ["chronic_failures", "down", "minority_of_locations"]
+    story.run(12)
+    assert {each.id for each in story.evaluator.incidents()} >= before.keys()
+    assert [each.reason for each in story.evaluator.incidents() if each.state == "open"] == ["chronic_failures"]
