@@ -4,12 +4,13 @@ import asyncio
 import contextlib
 import time
 from collections import deque
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from itertools import takewhile
 
 from collector.api.confirmation_requests import CELLS_MAX, OLD_SECONDS, PAGE_SIZE
-from fivenines_core.wire.assignment import Assignment
+from collector.gateway.grants import Grant, Grants
+from fivenines_core.wire.assignment import Assignment, Target
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
 
 
@@ -48,12 +49,23 @@ class AssignmentBoard:
     def __init__(self) -> None:
         self.workloads: Mapping[str, Workload] = {}
         self.zones: tuple[str, ...] = ()
+        self.grants = Grants()
         self.changed = Signal()
 
     def publish(self, workloads: Mapping[str, Workload], zones: tuple[str, ...]) -> None:
         """Replace all workloads."""
         self.workloads, self.zones = workloads, zones
+        assigned = {location: workload.assignment.targets for location, workload in workloads.items()}
+        self.grants = self.grants.reassigned(assigned, time.time())
         self.changed.fire()
+
+    def honour(self, grants: Iterable[Grant]) -> None:
+        """Add what an earlier run, or the other gateway of a pair, has given to the locations."""
+        self.grants = self.grants.including(grants, time.time())
+
+    def targets_of(self, location: str) -> set[Target]:
+        """Return what the location may report on."""
+        return {grant.target for grant in self.grants.of(location, time.time())}
 
 
 class ConfirmationRelay:

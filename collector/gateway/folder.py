@@ -1,4 +1,4 @@
-"""The gateway's folder: the registry, the generated certificate, and the addresses of both gateways (shell).
+"""The gateway's folder: the registry, the grants, the generated certificate, and both gateways' addresses (shell).
 
 Commands and the running gateway change these files under a lock, and readers see each file whole.
 """
@@ -14,6 +14,7 @@ from pathlib import Path
 import msgspec
 
 from collector.config.gateway import ListenAddress
+from collector.gateway.grants import Grant
 from collector.gateway.registry import Registry
 from fivenines_core.io.durable_files import make_folder, sync_folder
 from fivenines_core.wire.assignment import GatewayAddress
@@ -31,6 +32,7 @@ class GatewayFolder:
         """The generated certificate and its key, in one file so that they are replaced and restored together."""
         self._address_file = path / "listening"
         self._peer_file = path / "peer.json"
+        self._grants_file = path / "grants.json"
 
     def read_registry(self) -> Registry:
         """Return the registry. Raises ``FileNotFoundError`` if there is none yet."""
@@ -99,6 +101,17 @@ class GatewayFolder:
     def write_peer(self, peer: GatewayAddress) -> None:
         """Save the other gateway's address, so that canaries are still told of it after a restart while it is down."""
         write_private(self._peer_file, msgspec.json.encode(peer))
+
+    def read_grants(self) -> list[Grant]:
+        """Return what the locations could report on in the last run, or nothing if that is unknown."""
+        try:
+            return msgspec.json.decode(self._grants_file.read_bytes(), type=list[Grant])
+        except (OSError, ValueError):
+            return []
+
+    def write_grants(self, grants: list[Grant]) -> None:
+        """Save the grants, so that spooled results still count after a restart that withdraws their checks."""
+        write_private(self._grants_file, msgspec.json.encode(grants))
 
 
 class CachedRegistry:

@@ -1,4 +1,4 @@
-"""Keep the registries of a pair's two gateways equal, and learn the other one's address and pin (shell).
+"""Keep the registries of a pair's two gateways equal, share their grants, and learn the other one's address and pin (shell).
 
 Each gateway posts its state to the other and gets that one's state back. Neither knows the other's certificate at
 first, so TLS cannot authenticate them. Instead both messages are encrypted and authenticated (AES-GCM) with a key
@@ -11,6 +11,7 @@ import asyncio
 import hmac
 import logging
 import os
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -20,8 +21,9 @@ from aiohttp import web
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from collector.gateway.boards import Signal
+from collector.gateway.boards import AssignmentBoard
 from collector.gateway.folder import CachedRegistry, GatewayFolder
+from collector.gateway.grants import Grant
 from collector.gateway.quiet_log import QuietLog
 from collector.gateway.registry import Registry
 from collector.ingest.body import BodyReader
@@ -34,51 +36,75 @@ logger = logging.getLogger("gateway")
 PAIR_PATH = "/v1/pair"
 EXCHANGE_SECONDS = 2.0
 TIMEOUT_SECONDS = 5.0
-MESSAGE_BYTES_MAX = 1024 * 1024
+MESSAGE_BYTES_MAX = 4 * 1024 * 1024
 _NONCE_BYTES = 12
 _REQUEST = b"request"
 _KEYS_DIFFER = "the two gateways have different tokens in collector.token_file; give both machines the same"
 
 
 class _State(msgspec.Struct, frozen=True):
-    """A gateway's registry, the id of its process run, its ``gateway.url`` and its certificate's pin."""
+    """A gateway's registry, the id of its process run, its ``gateway.url`` and its certificate's pin.
+
+    If a request names a ``location``, both messages have the ``grants`` of that one.
+    """
 
     registry: Registry
     run: str
     url: str | None
     pin: str
+    location: str | None = None
+    grants: tuple[Grant, ...] = ()
 
 
 class Pair:
     """This gateway's side of the exchange. ``identity`` returns its own ``gateway.url`` and pin."""
 
     def __init__(
-        self, peer_url: str, token_file: Path, folder: GatewayFolder, identity: Callable[[], tuple[str | None, str]]
+        self,
+        peer_url: str,
+        token_file: Path,
+        folder: GatewayFolder,
+        board: AssignmentBoard,
+        session: aiohttp.ClientSession,
+        *,
+        identity: Callable[[], tuple[str | None, str]],
     ) -> None:
         self._peer_url, self._token_file, self._folder, self._identity = peer_url, token_file, folder, identity
+        self._board, self._session = board, session
         self._registry = CachedRegistry(folder)
         self._bodies = BodyReader(MESSAGE_BYTES_MAX, 8 * MESSAGE_BYTES_MAX)
         self._log, self._run = QuietLog(), os.urandom(8).hex()
         self.peer = folder.read_peer()
         self.in_step = False
         """True if the last exchange succeeded, so that this gateway knows every token that the other one does."""
-        self.registry_changed = Signal()
 
-    async def run(self, session: aiohttp.ClientSession) -> None:
-        """Exchange states regularly and after each change of the registry, until cancelled."""
+    async def run(self) -> None:
+        """Exchange states regularly and after each change of the registry or an assignment, until cancelled."""
+        shared_digests: dict[str, str] = {}
         while True:
-            try:
-                async with asyncio.timeout(TIMEOUT_SECONDS):
-                    await self._exchange(session)
-            except (aiohttp.ClientError, OSError, ValueError) as error:
-                self.in_step = False
-                problem = str(error) or "no response in time"
-                self._log.warning("peer", f"cannot share locations with the gateway {self._peer_url}: {problem}")
-            await self.registry_changed.wait(EXCHANGE_SECONDS)
+            await self.exchange()
+            # A canary that fails over still runs the checks that it got here.
+            for location, workload in self._board.workloads.items():
+                digest = workload.assignment.digest
+                if self.in_step and shared_digests.get(location) != digest and await self.exchange(location):
+                    shared_digests[location] = digest
+            await self._board.changed.wait(EXCHANGE_SECONDS)
 
-    async def _exchange(self, session: aiohttp.ClientSession) -> None:
-        message, url, headers = self._seal(_REQUEST), self._peer_url + PAIR_PATH, {"Authorization": self._bearer()}
-        async with session.post(url, data=message, headers=headers, ssl=False, allow_redirects=False) as response:
+    async def exchange(self, location: str | None = None) -> bool:
+        """Exchange states once, with the grants of ``location``. Return False, and log why, if that fails."""
+        try:
+            async with asyncio.timeout(TIMEOUT_SECONDS):
+                await self._exchange(location)
+        except (aiohttp.ClientError, OSError, ValueError) as error:
+            self.in_step = False
+            problem = str(error) or "no response in time"
+            self._log.warning("peer", f"cannot share locations with the gateway {self._peer_url}: {problem}")
+        return self.in_step
+
+    async def _exchange(self, location: str | None) -> None:
+        message = self._seal(_REQUEST, location)
+        url, headers = self._peer_url + PAIR_PATH, {"Authorization": self._bearer()}
+        async with self._session.post(url, data=message, headers=headers, ssl=False, allow_redirects=False) as response:
             if response.status != 200:
                 causes = {401: _KEYS_DIFFER, 404: "set gateway.peer on that machine too"}
                 raise ValueError(causes.get(response.status, f"status {response.status}"))
@@ -90,7 +116,7 @@ class Pair:
         state = self._open(bytes(sealed), message[:_NONCE_BYTES])
         if state.run == self._run:
             raise ValueError("that is this gateway itself; set gateway.peer to the other machine")
-        await self._merge(state.registry)
+        await self._merge(state)
         if state.url is not None and state.url == self._identity()[0]:
             raise ValueError("both have the same gateway.url; canaries must be able to dial each machine separately")
         if (peer := GatewayAddress(state.url or self._peer_url, state.pin)) != self.peer:
@@ -112,15 +138,17 @@ class Pair:
         except ValueError as error:
             raise refusal from error
         try:
-            await self._merge(state.registry)
+            await self._merge(state)
         except OSError as error:
             self._log.warning("merge", f"cannot save the other gateway's locations: {error}")
             raise RequestRejected(503, "storage_unavailable", "the locations cannot be saved") from error
-        return web.Response(body=self._seal(message[:_NONCE_BYTES]))
+        return web.Response(body=self._seal(message[:_NONCE_BYTES], state.location))
 
-    async def _merge(self, other: Registry) -> None:
-        if self._registry().merged(other) != self._registry():
-            await asyncio.to_thread(self._folder.update_registry, lambda registry: registry.merged(other))
+    async def _merge(self, other: _State) -> None:
+        if other.grants:
+            self._board.honour(other.grants)
+        if self._registry().merged(other.registry) != self._registry():
+            await asyncio.to_thread(self._folder.update_registry, lambda registry: registry.merged(other.registry))
 
     def _derive(self, purpose: bytes) -> bytes:
         return hmac.digest(read_token(self._token_file).encode(), b"fivenines gateway pair " + purpose, "sha256")
@@ -131,8 +159,12 @@ class Pair:
     def _cipher(self) -> AESGCM:
         return AESGCM(self._derive(b"key"))
 
-    def _seal(self, context: bytes) -> bytes:
-        nonce, state = os.urandom(_NONCE_BYTES), _State(self._registry(), self._run, *self._identity())
+    def _seal(self, context: bytes, location: str | None) -> bytes:
+        grants = tuple(self._board.grants.of(location, time.time())) if location else ()
+        nonce, state = (
+            os.urandom(_NONCE_BYTES),
+            _State(self._registry(), self._run, *self._identity(), location, grants),
+        )
         return nonce + self._cipher().encrypt(nonce, msgspec.json.encode(state), context)
 
     def _open(self, message: bytes, context: bytes) -> _State:

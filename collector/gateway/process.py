@@ -11,6 +11,7 @@ from collector.gateway.boards import AssignmentBoard, ConfirmationRelay
 from collector.gateway.certificate import Certificate
 from collector.gateway.folder import CachedRegistry, GatewayFolder
 from collector.gateway.pair import Pair
+from collector.gateway.quiet_log import QuietLog
 from collector.gateway.routes import GatewayApi
 from collector.gateway.upstream import CollectorAddress, Upstream
 from fivenines_core.io.access import AccessPolicy, Token
@@ -20,6 +21,7 @@ logger = logging.getLogger("gateway")
 
 REGISTRY_POLL_SECONDS = 0.25
 RETRY_SECONDS = 0.5
+SAVE_GRANTS_SECONDS = 10.0
 
 
 async def run(
@@ -34,11 +36,7 @@ async def run(
     AccessPolicy(Token("collector.token_file", collector.token_file)).load()
     folder.update_registry(lambda registry: registry)  # from now on, a missing file is a fault and not "no locations"
     certificate, registry, relay = Certificate(config, folder), CachedRegistry(folder), ConfirmationRelay()
-    pair = None
-    if config.peer is not None:
-        if collector.token_file is None:
-            raise ValueError("gateway.peer needs collector.token_file, with the same token on both machines")
-        pair = Pair(config.peer, collector.token_file, folder, lambda: (config.url, certificate.pin))
+    board.honour(folder.read_grants())
     options = ListenerOptions(
         connections_max=config.connections_max,
         tls=certificate.context if config.tls else None,
@@ -46,20 +44,33 @@ async def run(
         cancel_on_hangup=True,
     )
     async with aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar()) as session:
+        pair = None
+        if config.peer is not None:
+            if collector.token_file is None:
+                raise ValueError("gateway.peer needs collector.token_file, with the same token on both machines")
+            pair = Pair(
+                config.peer,
+                collector.token_file,
+                folder,
+                board,
+                session,
+                identity=lambda: (config.url, certificate.pin),
+            )
         upstream = Upstream(collector, session)
         api = GatewayApi(registry, board, relay, upstream, pair)
         async with listening(api.build_application(), *config.address, options), asyncio.TaskGroup() as group:
             with folder.listening_on(config.address):
                 logger.info("gateway listens on %s, for the collector %s", config.address, collector.url)
                 group.create_task(_relay_confirmation_requests(upstream, relay))
+                group.create_task(_save_grants(board, folder))
                 if pair is not None:
-                    group.create_task(pair.run(session))
+                    group.create_task(pair.run())
                 if ready is not None:
                     ready.set()
-                await _announce_changes(registry, api, pair)
+                await _announce_changes(registry, api)
 
 
-async def _announce_changes(registry: CachedRegistry, api: GatewayApi, pair: Pair | None) -> None:
+async def _announce_changes(registry: CachedRegistry, api: GatewayApi) -> None:
     """End the held polls of revoked tokens, and tell the other gateway, whenever the registry changes."""
     known = registry()
     while True:
@@ -67,8 +78,21 @@ async def _announce_changes(registry: CachedRegistry, api: GatewayApi, pair: Pai
         if (current := registry()) is not known:
             known = current
             api.wake_polls()
-            if pair is not None:
-                pair.registry_changed.fire()
+
+
+async def _save_grants(board: AssignmentBoard, folder: GatewayFolder) -> None:
+    """Save the grants at once after a reload, and regularly after another change or a failure."""
+    saved, quiet = None, QuietLog()
+    while True:
+        if (grants := board.grants) is saved:
+            await board.changed.wait(SAVE_GRANTS_SECONDS)
+            continue
+        try:
+            await asyncio.to_thread(folder.write_grants, grants.all())
+            saved = grants
+        except OSError as error:
+            quiet.warning("grants", f"cannot save which checks the locations were given: {error}")
+            await asyncio.sleep(SAVE_GRANTS_SECONDS)
 
 
 async def _relay_confirmation_requests(upstream: Upstream, relay: ConfirmationRelay) -> None:

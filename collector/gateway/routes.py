@@ -16,7 +16,7 @@ from collector.api.http import make_expect_handler
 from collector.api.parameters import QueryError
 from collector.gateway.boards import AssignmentBoard, ConfirmationRelay, Signal, Workload
 from collector.gateway.folder import CachedRegistry
-from collector.gateway.ownership import foreign_part
+from collector.gateway.ownership import BatchOutline, foreign_part, names_not_given, only_given, read_outline
 from collector.gateway.pair import PAIR_PATH, Pair
 from collector.gateway.quiet_log import QuietLog
 from collector.gateway.upstream import Upstream
@@ -28,6 +28,7 @@ from fivenines_core.wire.codec import MAX_BODY_BYTES
 from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationRequests
 
 BODY_SECONDS = 10.0
+MAX_LOGGED_NAMES = 5
 ARRIVING_BYTES_MAX = 4 * MAX_BODY_BYTES
 """The limit for one location, so that it cannot crowd out the others."""
 FIRST_ASSIGNMENT_SECONDS = 2.5
@@ -66,7 +67,7 @@ class GatewayApi:
         return application
 
     def wake_polls(self) -> None:
-        """Make all held requests check their token again."""
+        """Make all held requests check their token again, and a pair exchange its registries."""
         self._board.changed.fire()
         self._relay.changed.fire()
 
@@ -147,13 +148,24 @@ class GatewayApi:
         body = await self._bodies[location].read(request, BODY_SECONDS)
         self._authenticate(request)  # the body may have taken a while
         try:
-            foreign = foreign_part(body, location, (*self._registry().locations, *self._board.zones))
+            batch = read_outline(body)
         except ValueError as error:
             raise RequestRejected(400, "malformed", f"body: {error}") from error
-        if foreign is not None:
+        if foreign := foreign_part(batch, location, (*self._registry().locations, *self._board.zones)):
             allowed = f"only the canary results of {location}, from hosts named {location}-canary-ID"
             raise RequestRejected(403, "wrong_location", f"this batch names {foreign}, but its token allows {allowed}")
-        return await self._upstream.forward_batch(body)
+        return await self._upstream.forward_batch(await self._drop_not_given(location, body, batch))
+
+    async def _drop_not_given(self, location: str, body: bytes, batch: BatchOutline) -> bytes:
+        """Return the batch without results that the location was not asked for. A refusal would lose the others too."""
+        if self._pair and self._pair.in_step and names_not_given(batch, self._board.targets_of(location)):
+            await self._pair.exchange(location)  # the other machine may have been reloaded first
+        given = self._board.targets_of(location)
+        if not (names := names_not_given(batch, given)):
+            return body
+        listed = ", ".join(repr(name[:80]) for name in sorted(names)[:MAX_LOGGED_NAMES])
+        self._log.warning(f"not given to {location}", f"dropped results of checks not given to {location}: {listed}")
+        return only_given(body, batch, given)
 
     async def _get_confirmation_requests(self, request: web.Request) -> web.Response:
         location, after = self._authenticate(request), parse_number(request, "after")

@@ -9,22 +9,32 @@ Every request carries the secret of the location's token as a bearer token. The 
 Errors are ``{"error": code, "detail": text}``. Readers ignore unknown fields, so that versions can be mixed.
 """
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
 ASSIGNMENT_PATH = "/v1/assignment"
 
 
+class Target(NamedTuple):
+    """A check or a DynamoDB endpoint, and the service that its results count for, if any."""
+
+    name: str
+    service: str | None
+    is_check: bool
+
+
 class Assignment(msgspec.Struct, frozen=True, kw_only=True):
     """A location's share of the inventory. It names secrets and never holds them.
 
-    ``settings`` is opaque to the gateway. ``digest`` changes whenever they do.
+    ``settings`` is opaque to the gateway. ``digest`` changes whenever they do. ``targets`` lists what they tell the
+    location to probe; the gateway passes on no results for anything else.
     """
 
     location: str
     digest: str
     settings: dict[str, Any]
+    targets: tuple[Target, ...] = ()
 
 
 class GatewayAddress(msgspec.Struct, frozen=True):

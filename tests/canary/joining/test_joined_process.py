@@ -143,6 +143,7 @@ async def test_a_gateway_that_is_named_later_takes_over_without_counting_twice(s
                 await until(lambda: counts(scene.collector))
                 name_gateway(monkeypatch, GatewayAddress(second.url, token_of(second, "").pin))
                 assign(scene.centre, services | {"blog": service(scene, "24h")})
+                second.board.honour(scene.centre.board.grants.all())  # as the exchange within a pair does
                 await until(lambda: scene.folder.last_contact().other_gateways)
             await until(lambda: counts(second_collector))
             assert not any("removed" in line for line in canary.lines)

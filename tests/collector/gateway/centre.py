@@ -14,7 +14,7 @@ from collector.gateway.boards import AssignmentBoard, Workload
 from collector.gateway.folder import GatewayFolder
 from collector.gateway.upstream import CollectorAddress
 from fivenines_core.wire import codec
-from fivenines_core.wire.assignment import Assignment
+from fivenines_core.wire.assignment import Assignment, Target
 from tests.ports import free_port
 
 
@@ -40,8 +40,10 @@ class Centre:
         self.folder.update_registry(lambda registry: registry.without(name, time.time()))
 
     def assign(self, name, *checks):
-        """Publish a location's checks."""
-        assignment = Assignment(location=name, digest="+".join(("digest", *checks)), settings={"checks": checks})
+        """Publish a location's checks, each a service of its own, and the endpoint of the sample batches."""
+        targets = (*(Target(check, check, is_check=True) for check in checks), Target("standard", None, is_check=False))
+        digest = "+".join(("digest", *checks))
+        assignment = Assignment(location=name, digest=digest, settings={"checks": checks}, targets=targets)
         self.board.publish({**self.board.workloads, name: Workload(assignment, frozenset(checks))}, ("local",))
 
     @contextlib.asynccontextmanager

@@ -13,7 +13,7 @@ from collector.config.gateway import GatewayConfig
 from collector.gateway.boards import ConfirmationRelay
 from collector.gateway.certificate import Certificate
 from collector.gateway.folder import GatewayFolder
-from collector.gateway.ownership import foreign_part
+from collector.gateway.ownership import foreign_part, read_outline
 from fivenines_core.io.listener import listening
 from fivenines_core.model.join_token import pin_of
 from fivenines_core.wire import codec
@@ -70,12 +70,12 @@ async def test_a_batch_is_stored_once_and_only_the_collector_rejects_one(centre,
     ],
 )
 def test_anything_of_another_sender_is_foreign(batch):
-    assert foreign_part(codec.encode(batch), "az1", ["az1", "az2", "az1-canary"])
+    assert foreign_part(read_outline(codec.encode(batch)), "az1", ["az1", "az2", "az1-canary"])
 
 
 def test_a_location_may_have_canary_in_its_name():
     batch = codec.encode(make_batch(host="a-canary-canary-1", zone="a-canary", readings=()))
-    assert foreign_part(batch, "a-canary", ["a", "a-canary"]) is None
+    assert foreign_part(read_outline(batch), "a-canary", ["a", "a-canary"]) is None
 
 
 async def test_a_token_opens_only_its_own_routes(centre):
@@ -147,7 +147,8 @@ async def test_a_location_gets_only_the_confirmation_requests_of_its_checks(cent
     after = (await centre.get("/v1/asks", secret))[1]["after"]
     poll = asyncio.create_task(centre.get("/v1/asks", secret, after=after, wait=30))
     for sequence, check in enumerate(("private", "shop"), 1):
-        reading = replace(make_batch().readings[0], failures=(make_failure(time.time() + 60, endpoint=check),))
+        failure = make_failure(time.time() + 60, endpoint=check, table=check, operation=OperationClass.CHECK)
+        reading = replace(make_batch().readings[0], failures=(failure,))
         await centre.post(make_batch(sequence, readings=(reading,)), failing)
     _, page = await poll
     assert [(request["zone"], request["endpoint"]) for request in page["asks"]] == [("az1", "shop")]
