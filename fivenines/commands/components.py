@@ -26,6 +26,7 @@ from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import read_resolved, saved_variables
 from fivenines.embedded.runtime import configure_logging
 from fivenines.embedded.single import serve
+from fivenines_core.io.optional_output import make_output_optional
 
 cluster = typer.Typer(
     help="Run or restore the bundled DynamoDB-compatible store.\n\nExample: fivenines cluster run --zone az1",
@@ -139,6 +140,7 @@ def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> 
     A file given with ``--config`` is used as written. Without that option, the addresses and secrets that an earlier
     ``fivenines up`` filled in are used too.
     """
+    make_output_optional()
     purpose = Purpose((section,), None if path else saved_variables, zone)
     config = load_config_or_exit(path, purpose=purpose)
     print_warnings(config.origin.warnings)

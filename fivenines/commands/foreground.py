@@ -21,6 +21,7 @@ from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.systemd import SystemdNotifier
+from fivenines_core.io.optional_output import make_output_optional
 
 Running = TypeVar("Running")
 
@@ -32,6 +33,7 @@ def print_progress(line: str) -> None:
 
 def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
     """Load the configuration for ``--config`` and ``--state-dir``; the latter is applied again on each reload."""
+    make_output_optional()
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings(config.origin.warnings)
     require_runnable_checks(config)
@@ -65,7 +67,6 @@ async def run_in_foreground(
         async with running as instance:
             started = True
             greet(instance)
-            sys.stdout.flush()
             with systemd.ready():
                 if quiet or not sys.stdout.isatty():
                     await _print_incident_changes(reloader, since, stop)

@@ -17,6 +17,7 @@ from fivenines.commands.joined_folder import CONFIG_FILES, StateDirOption, run_c
 from fivenines.commands.output import fail
 from fivenines.embedded.runtime import keep_heap_small, run
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.join_token import JoinToken
 
@@ -86,6 +87,7 @@ def join(
 
     Example: fivenines join https://monitor.example:8443 --token TOKEN
     """
+    make_output_optional()
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
     try:
         saved = folder.membership()

@@ -17,6 +17,7 @@ from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from fivenines.commands.output import FINDING, JsonOption, fail, first_cause, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 
@@ -32,6 +33,7 @@ def up(state_dir: StateDirOption = None, _quiet: Annotated[bool, typer.Option("-
 
     Example: fivenines up
     """
+    make_output_optional()
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
     try:
         with folder.lock():
@@ -84,10 +86,7 @@ def run_canary(folder: JoinedFolder, membership: Membership) -> None:
 
 def say(line: str) -> None:
     """Print a line for the operator. Names in it come from the centre."""
-    try:
-        typer.echo(f"fivenines: {one_line(line)}")
-    except OSError:  # a closed terminal or a full disk must not stop the probes
-        return
+    typer.echo(f"fivenines: {one_line(line)}")
 
 
 def _membership(folder: JoinedFolder) -> Membership:

@@ -19,6 +19,7 @@ from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import holds_password
 from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_FILES
+from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 
@@ -78,6 +79,8 @@ def watch(
 
     Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
     """
+    if start:
+        make_output_optional()
     config = config or default_file() or DEFAULT_FILES[0]
     loaded = load_config_or_exit(config) if config.exists() else Config()
     try:

@@ -4,10 +4,10 @@ import logging
 import os
 import sys
 from dataclasses import dataclass
-from io import TextIOWrapper
-from logging.handlers import RotatingFileHandler
 from pathlib import Path
 from typing import TextIO
+
+from fivenines_core.io.optional_output import BackgroundWriter, text_stream
 
 LOG_BYTES = 10_000_000
 REPEAT_SECONDS = 600.0
@@ -47,37 +47,44 @@ class RepeatLimit(logging.Filter):
         return repeats.count <= MAX_REPEATS
 
 
-class StandardErrorLog(logging.StreamHandler[TextIO]):
-    """Logs to standard error, and drops the lines that cannot be written."""
-
-    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802
-        """Report only errors other than those of writing."""
-        if not isinstance(sys.exception(), OSError):
-            super().handleError(record)
-
-
-class LogFile(RotatingFileHandler):
-    """A log that only its owner can read, with one older file next to it. Lines that cannot be written are dropped."""
+class LogFile(logging.StreamHandler[TextIO]):
+    """A log that only its owner can read, with one older file next to it. Writing to it never blocks or fails."""
 
     def __init__(self, path: Path, max_bytes: int = LOG_BYTES) -> None:
-        super().__init__(path, maxBytes=max_bytes, backupCount=1, encoding="utf-8", delay=True)
+        self._path, self._max_bytes = path.absolute(), max_bytes
+        self._descriptor: int | None = None
         self._has_reported = False
+        self.writer = BackgroundWriter(self._send)
+        super().__init__(text_stream(self.writer))
 
-    def _open(self) -> TextIOWrapper:
-        path = Path(self.baseFilename)
-        path.parent.mkdir(exist_ok=True)
-        for existing in path.parent.glob(f"{path.name}*"):
-            if existing.stat().st_uid == os.geteuid():
-                existing.chmod(0o600)
-        file = open(path, "ab", buffering=0, opener=lambda name, flags: os.open(name, flags, 0o600))  # noqa: SIM115
-        return TextIOWrapper(file, encoding="utf-8", errors="backslashreplace", write_through=True)
+    def _send(self, data: bytes) -> int:
+        """Append some of ``data``, and say once on standard error if that fails."""
+        try:
+            return self._append(data)
+        except OSError as error:
+            if not self._has_reported:
+                self._has_reported = True
+                sys.stderr.write(f"cannot write to {self._path}: {error.strerror}; its lines are dropped meanwhile\n")
+            raise
 
-    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802
-        """Say once on standard error that the log cannot be written."""
-        error = sys.exception()
-        if not isinstance(error, OSError):
-            super().handleError(record)
-        elif not self._has_reported:
-            self._has_reported = True
-            line = f"cannot write to {self.baseFilename}: {error.strerror}; its lines are dropped meanwhile"
-            StandardErrorLog().emit(logging.makeLogRecord({"msg": line}))
+    def _append(self, data: bytes) -> int:
+        """Append the lines that fit into the file, or into a new one if none does."""
+        if self._descriptor is None:
+            self._descriptor = _open_private(self._path)
+        size = os.fstat(self._descriptor).st_size
+        room = max(0, self._max_bytes - size)
+        end = len(data) if len(data) <= room else data.rfind(b"\n", 0, room) + 1
+        if end or not size:
+            return os.write(self._descriptor, data[: end or None])
+        os.close(self._descriptor)
+        self._descriptor = None
+        self._path.replace(f"{self._path}.1")
+        return self._append(data)
+
+
+def _open_private(path: Path) -> int:
+    path.parent.mkdir(exist_ok=True)
+    for existing in path.parent.glob(f"{path.name}*"):
+        if existing.stat().st_uid == os.geteuid():
+            existing.chmod(0o600)
+    return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)

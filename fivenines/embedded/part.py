@@ -21,6 +21,7 @@ from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
 from fivenines.embedded.resolved import RESOLVED, saved_variables
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
+from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.process_metrics import PROCESS
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
@@ -117,6 +118,7 @@ def main() -> int:
     parser.add_argument("--config", type=Path)
     parser.add_argument("--parent-pipe", type=int)
     arguments = parser.parse_args()
+    make_output_optional()
     configure_logging()
     try:
         config = load(arguments.config)

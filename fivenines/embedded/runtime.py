@@ -10,7 +10,7 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
-from fivenines.embedded.logs import RepeatLimit, StandardErrorLog
+from fivenines.embedded.logs import RepeatLimit
 from fivenines_core.io.open_files import raise_file_limit
 from fivenines_core.model.masking import without_secrets
 
@@ -83,7 +83,7 @@ class _RedactingFormatter(logging.Formatter):
 def configure_logging(handler: logging.Handler | None = None, default_level: str = "INFO") -> None:
     """Log one line per event with a UTC timestamp, to ``handler`` or else to standard error."""
     logging.Formatter.converter = time.gmtime
-    handler = handler or StandardErrorLog()
+    handler = handler or logging.StreamHandler()
     handler.addFilter(RepeatLimit())
     handler.setFormatter(
         _RedactingFormatter("%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s", "%Y-%m-%dT%H:%M:%S")

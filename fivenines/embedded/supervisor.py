@@ -111,11 +111,15 @@ class Supervisor:
     @contextlib.contextmanager
     def _open_log(self, name: str) -> Iterator[int]:
         """Yield a descriptor for appending to the component's log; a large log is rotated, keeping one old file."""
-        self._logs_dir.mkdir(parents=True, exist_ok=True)
         path = self._logs_dir / f"{name}.log"
-        if path.exists() and path.stat().st_size > MAX_LOG_BYTES:
-            path.replace(path.with_suffix(".log.1"))
-        handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+        try:
+            self._logs_dir.mkdir(parents=True, exist_ok=True)
+            if path.exists() and path.stat().st_size > MAX_LOG_BYTES:
+                path.replace(path.with_suffix(".log.1"))
+            handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+        except OSError as error:
+            logger.warning("cannot write to %s: %s; %s runs without a log", path, error.strerror, name)
+            handle = os.open(os.devnull, os.O_WRONLY)
         self.children[name].log_start = os.fstat(handle).st_size
         try:
             yield handle

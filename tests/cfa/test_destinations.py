@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import os
 import shutil
+import threading
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -53,6 +54,18 @@ async def test_a_log_that_cannot_be_written_is_a_failed_delivery(tmp_path: Path)
     log = LogDestination(tmp_path, CONTEXT)
     with pytest.raises(DeliveryFailed, match=str(tmp_path)):
         await log.send(notification(), EPOCH)
+
+
+async def test_a_log_on_a_disk_that_hangs_holds_up_only_itself(tmp_path, monkeypatch):
+    path, disk, real_open = tmp_path / "pages.log", threading.Event(), os.open
+    monkeypatch.setattr(os, "open", lambda *arguments, **options: disk.wait(60) and real_open(*arguments, **options))
+    log = LogDestination(path, CONTEXT)
+    sending = asyncio.create_task(log.send(notification(), EPOCH))
+    await asyncio.sleep(0)
+    assert not sending.done()
+    disk.set()
+    await sending
+    assert path.read_text().startswith("PAGE")
 
 
 async def test_a_webhook_gets_alertmanagers_body_and_the_token(tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ import pytest
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.logs import MAX_REPEATS, REPEAT_SECONDS, LogFile, RepeatLimit
+from fivenines.embedded.supervisor import Supervisor
 from fivenines_core.io import restarts
 from fivenines_core.io.troubles import TROUBLES
 
@@ -32,7 +33,7 @@ def test_the_log_rotates_and_only_its_owner_can_read_it(tmp_path):
     log = LogFile(tmp_path / "a.log", max_bytes=100)
     for number in range(100):
         log.handle(line(f"line {number}"))
-    log.close()
+    assert log.writer.wait_until_idle(60)
     files = {path.name: (path.stat().st_mode & 0o777, path.stat().st_size <= 100) for path in tmp_path.iterdir()}
     assert files == {"a.log": (0o600, True), "a.log.1": (0o600, True)}
 
@@ -40,18 +41,40 @@ def test_the_log_rotates_and_only_its_owner_can_read_it(tmp_path):
 @pytest.mark.skipif(not os.access("/dev/full", os.W_OK), reason="needs /dev/full")
 def test_a_full_disk_gives_one_line_and_the_log_goes_on_afterwards(tmp_path, capsys):
     log = LogFile(tmp_path / "a.log")
-    log.handle(line("before"))
-    real, full = os.dup(log.stream.fileno()), os.open("/dev/full", os.O_WRONLY)
-    os.dup2(full, log.stream.fileno())
+
+    def write(text):
+        log.handle(line(text))
+        assert log.writer.wait_until_idle(60)
+
+    write("before")
+    real, full = os.dup(log._descriptor), os.open("/dev/full", os.O_WRONLY)
+    os.dup2(full, log._descriptor)
     for _ in range(10):
-        log.handle(line("lost"))
-    os.dup2(real, log.stream.fileno())
-    log.handle(line("after"))
-    log.close()
+        write("lost")
+    os.dup2(real, log._descriptor)
+    write("after")
     os.close(real)
     os.close(full)
     assert len(capsys.readouterr().err.splitlines()) == 1
-    assert (tmp_path / "a.log").read_text() == "before\nafter\n"
+    assert (tmp_path / "a.log").read_text() == "before\nfivenines: 10 lines of output were lost here\nafter\n"
+
+
+def test_a_log_that_blocks_holds_up_nobody(tmp_path):
+    os.mkfifo(tmp_path / "a.log")
+    log = LogFile(tmp_path / "a.log")
+    log.handle(line("waits"))
+    assert not log.writer.wait_until_idle(0)
+    with (tmp_path / "a.log").open() as reader:
+        assert reader.readline() == "waits\n"
+
+
+def test_a_child_process_gets_somewhere_to_write_when_its_log_cannot_be_made(tmp_path, caplog):
+    (tmp_path / "logs").touch()
+    supervisor = Supervisor((ComponentSpec("cfa", "cfa", None, "", 0),), tmp_path / "a.yaml", tmp_path / "logs")
+    with supervisor._open_log("cfa") as log:
+        assert os.write(log, b"line") == 4
+    asyncio.run(supervisor.stop())
+    assert "cfa runs without a log" in caplog.text
 
 
 class Flaky(ComponentTasks):
