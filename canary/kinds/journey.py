@@ -1,5 +1,7 @@
 """The ``journey`` check: several HTTP requests in order, as one customer would make them (shell)."""
 
+import asyncio
+import contextlib
 import uuid
 from time import monotonic
 from typing import Any, Literal, NamedTuple, Self
@@ -26,7 +28,7 @@ from fivenines_core.wire.attributes import STEPS, fitting
 from fivenines_core.wire.steps import TimedStep, encode_steps
 
 MAX_CLEANUP_SECONDS = 5.0
-"""After the deadline, the ``always`` steps get the timeout once more, but at most this."""
+"""After the deadline, the ``always`` steps get the timeout once more, but at most this. So long may a stop take."""
 
 
 class JourneyCheck(ClientSettings, AddressedCheck, Kind):
@@ -118,7 +120,10 @@ class _Journey:
             self._steps.append(_PreparedStep(step, requester, step.placeholders(), label, summary))
 
     async def run(self, probe: Probe) -> Trace:
-        """Return the trace of the first step that failed, or else of the last, with the times of all."""
+        """Return the trace of the first step that failed, or else of the last, with the times of all.
+
+        If it is cancelled, it cleans up first.
+        """
         session, began = Session(values={UUID: str(uuid.uuid4())}), monotonic()
         cleanup_ends = probe.deadline + min(max(0.0, probe.deadline - began), MAX_CLEANUP_SECONDS)
         traces: list[Trace] = []
@@ -133,7 +138,12 @@ class _Journey:
                 remaining = sum(later.settings.always for later in self._steps[index:])
                 now = max(started, deadline)
                 deadline = now + (cleanup_ends - now) / remaining
-            trace = await self._run_step(step, probe, session, deadline)
+            sending = asyncio.create_task(self._run_step(step, probe, session, deadline))
+            try:
+                trace = await asyncio.shield(sending)
+            except asyncio.CancelledError:
+                await self._clean_up(sending, index, probe, session)
+                raise
             if failure is None and trace.verdict is None and trace.ended > probe.deadline:
                 trace.fail("deadline")
             if failure is None and trace.verdict is not None:
@@ -141,6 +151,20 @@ class _Journey:
             traces.append(trace)
             timed.append(TimedStep(step.label, "failed" if trace.verdict else "ok", (trace.ended - started) * 1000))
         return _combine(failure or traces[-1], traces, timed)
+
+    async def _clean_up(self, sending: asyncio.Task[Trace], index: int, probe: Probe, session: Session) -> None:
+        """Let the step in flight and the later ``always`` steps share ``MAX_CLEANUP_SECONDS``.
+
+        The step in flight may be creating something, and only its response says what is to be removed.
+        """
+        ends = monotonic() + MAX_CLEANUP_SECONDS
+        cleanups = [step for step in self._steps[index + 1 :] if step.settings.always]
+        is_needed = cleanups or self._steps[index].settings.always
+        await _finish_within(sending, MAX_CLEANUP_SECONDS / (1 + len(cleanups)) if is_needed else 0.0)
+        for number, step in enumerate(cleanups):
+            if self._can_run(step, session):
+                seconds = (ends - monotonic()) / (len(cleanups) - number)
+                await _finish_within(asyncio.create_task(self._run_step(step, probe, session, ends)), seconds)
 
     def close(self) -> None:
         """Do nothing: a journey keeps no connections."""
@@ -167,6 +191,12 @@ class _Journey:
         if mismatches and trace.verdict is None:
             step.requester.record(trace, mismatches[0], session.secrets())
         return trace
+
+
+async def _finish_within(sending: asyncio.Task[Trace], seconds: float) -> None:
+    """Wait for a step whose outcome no longer counts, and cancel it if it takes longer than ``seconds``."""
+    with contextlib.suppress(Exception):
+        await asyncio.wait_for(sending, seconds)
 
 
 def _combine(result: Trace, traces: list[Trace], timed: list[TimedStep]) -> Trace:

@@ -86,6 +86,26 @@ async def test_cleanups_get_time_after_a_timeout_even_if_one_of_them_hangs():
     assert [request.path for request in site.requests] == ["/hang", "/hang", "/cart"]
 
 
+@pytest.mark.parametrize(
+    ("steps", "expected"),
+    [
+        (["/hang", "/look", "!/hang", "!/cart"], ["/hang", "/hang", "/cart"]),
+        (["/", "!/hang", "!/cart"], ["/", "/hang", "/cart"]),
+        (["/hang", "/look"], ["/hang"]),
+    ],
+)
+async def test_a_cancelled_journey_sends_each_cleanup_once_and_nothing_else(monkeypatch, steps, expected):
+    monkeypatch.setattr("canary.kinds.journey.MAX_CLEANUP_SECONDS", 0.9)
+    hangs = asyncio.Event()
+    async with server({"/hang": lambda _: hangs.set() or asyncio.Event().wait()}) as site:
+        written = [{"get": site.url + step.lstrip("!"), "always": step.startswith("!")} for step in steps]
+        journey = asyncio.create_task(probe(3600.0, steps=written))
+        await hangs.wait()
+        journey.cancel()
+        await asyncio.wait([journey], timeout=30)
+    assert (journey.cancelled(), [request.path for request in site.requests]) == (True, expected)
+
+
 async def test_steps_inherit_the_journeys_settings_unless_they_have_their_own():
     async with server({"/moved": redirect("/here")}) as site:
         own = {"get": "/moved", "status": 302, "username": "a", "password": "b", "headers": {"x-a": "2"}}
