@@ -30,6 +30,7 @@ from canary.schedule.plan import Host, hosts
 from canary.self_check.selfcheck import serve_loopback
 from canary.zone import Zone
 from fivenines_core.io.process_metrics import VERSION
+from fivenines_core.wire.canary_report import CanaryReport
 
 logger = logging.getLogger("canary")
 
@@ -60,6 +61,7 @@ async def run(
     """
     live = config if isinstance(config, LiveConfig) else LiveConfig(config)
     ports, metrics = ports or Ports(), Metrics(CollectorRegistry())
+    report: CanaryReport
 
     def apply(changed: CanaryConfig) -> None:
         nonlocal report

@@ -11,7 +11,7 @@ from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
-from tests.fivenines.test_inventory import _RecordingRunner
+from tests.fivenines.recording_runner import RecordingRunner
 
 
 @pytest.fixture
@@ -89,7 +89,7 @@ def test_extension_keys_hold_anchors(files):
 async def test_a_reload_sees_changed_and_new_files(files):
     reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
     files("include: d/*.yaml", d_a="services: {a: 'tcp://a:2'}", d_b="services: {b: {url: 'tcp://b:1', within: 500}}")
-    runner = _RecordingRunner({"canary"})
+    runner = RecordingRunner({"canary"})
     outcome = await reloader._handle_request(runner, ReloadRequest())
     assert [check.target for check in runner.updated["canary"].canary.checks] == ["a:2", "b:1"]
     assert "warning: etc/d/b.yaml:1: services.b.within" in str(outcome)
@@ -98,14 +98,14 @@ async def test_a_reload_sees_changed_and_new_files(files):
 async def test_a_reload_refuses_a_check_that_cannot_run(files):
     reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
     files("include: d/*.yaml", d_b="services:\n  b: {kind: python, probe: nowhere}")
-    outcome = await reloader._handle_request(_RecordingRunner({"canary"}), ReloadRequest())
+    outcome = await reloader._handle_request(RecordingRunner({"canary"}), ReloadRequest())
     assert outcome.problems[0].startswith("etc/d/b.yaml:2: services.b: ")
 
 
 async def test_a_reload_does_not_restart_an_engine_that_works_from_memory(files):
     reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
     files("include: d/*.yaml", d_b="services: {b: 'tcp://b:1'}")
-    runner = _RecordingRunner({"cfa"})
+    runner = RecordingRunner({"cfa"})
     TROUBLES.report(TroubleKind.CANNOT_STORE, state_file.COMPONENT, "the disk is full")
     outcome = await reloader._handle_request(runner, ReloadRequest())
     assert ("the disk is full" in outcome.problems[0], runner.started) == (True, {})

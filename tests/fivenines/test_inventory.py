@@ -5,12 +5,12 @@ from pathlib import Path
 import pytest
 
 from fivenines.commands.backtest_policy import apply_policy
-from fivenines.config import Config, ConfigError, json_schema, load, parse
-from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
+from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.embedded.reload_socket import ReloadRequest
-from fivenines.embedded.reloading import ComponentRunner, Reloader
+from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import read_resolved, save
 from fivenines.embedded.wiring import resolve_monitoring
+from tests.fivenines.recording_runner import RecordingRunner
 
 FILE = """
 defaults: {objective: 99.9 %, every: "30", within: 10s, page_after: 2m, remind: 4h, ca_file: all.pem}
@@ -110,35 +110,11 @@ def test_a_cycle_is_shown_in_the_order_of_its_dependencies() -> None:
         parse("\n".join(["services:", *lines]), "my.yaml")
 
 
-class _RecordingRunner(ComponentRunner):
-    """Records the configuration with which each kind of component is started or updated."""
-
-    def __init__(self, kinds: set[str]) -> None:
-        self.kinds = kinds
-        self.started: dict[str, Config] = {}
-        self.updated: dict[str, Config] = {}
-
-    def resolve(self, config: Config) -> Config:
-        return config
-
-    def components(self, config: Config) -> tuple[ComponentSpec, ...]:
-        return tuple(component for component in monitoring_components(config) if component.kind in self.kinds)
-
-    async def start(self, component: ComponentSpec, config: Config, /) -> None:
-        self.started[component.kind] = config
-
-    async def stop(self, component: ComponentSpec) -> None:
-        self.started.pop(component.kind, None)
-
-    async def update(self, canary: ComponentSpec, config: Config, /) -> None:
-        self.updated[canary.kind] = config
-
-
 @pytest.mark.parametrize("kinds", [{"canary"}, {"cfa"}, {"collector"}, {"canary", "cfa", "collector"}])
 async def test_a_reload_of_an_alert_setting_updates_the_canary_and_restarts_the_engine(
     tmp_path: Path, kinds: set[str]
 ) -> None:
-    path, runner = tmp_path / "my.yaml", _RecordingRunner(kinds)
+    path, runner = tmp_path / "my.yaml", RecordingRunner(kinds)
     path.write_text("services: {shop: 'http://shop.example/'}\n")
     reloader = Reloader(load(path), path)
     path.write_text(path.read_text() + "defaults: {page_after: 1m}\n")
@@ -146,6 +122,22 @@ async def test_a_reload_of_an_alert_setting_updates_the_canary_and_restarts_the_
     assert (runner.started.keys(), runner.updated.keys()) == (kinds & {"cfa"}, kinds & {"canary"})
     for config in (runner.started | runner.updated).values():
         assert config.canary.inventory.services["shop"].page_after_seconds == 60
+
+
+async def test_the_engine_returns_to_the_old_settings_if_a_canary_cannot_take_the_new(tmp_path: Path) -> None:
+    class Refusing(RecordingRunner):
+        async def update(self, canary, config, /):
+            if canary.zone == "az2" and "blog" in config.services:
+                raise ValueError("no such library")
+            self.updated[canary.name] = config
+
+    path, runner = tmp_path / "my.yaml", Refusing({"canary", "cfa"})
+    path.write_text("canary: {zones: [az1, az2]}\nservices:\n  shop: tcp://shop:1\n")
+    reloader = Reloader(load(path), path)
+    path.write_text(path.read_text() + "  blog: tcp://blog:1\n")
+    assert "no such library" in str(await reloader._handle_request(runner, ReloadRequest()))
+    running = {name: list(config.services) for name, config in (runner.started | runner.updated).items()}
+    assert running == {"cfa": ["shop"], "canary-az1": ["shop"], "canary-az2": ["shop"]}
 
 
 DESCRIBED = """\

@@ -23,7 +23,7 @@ from fivenines_core.model.join_token import JoinToken
 from fivenines_core.wire.canary_report import UnusableCheck
 from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus
 from tests.collector.gateway.centre import until
-from tests.fivenines.test_inventory import _RecordingRunner
+from tests.fivenines.recording_runner import RecordingRunner
 from tests.ports import free_port
 
 
@@ -108,12 +108,12 @@ def test_mistakes_on_the_command_line(file):
 
 async def test_a_running_engine_gets_a_new_location_but_not_a_half_edited_file(file, monkeypatch):
     monkeypatch.setattr(reloading, "REGISTRY_POLL_SECONDS", 0.01)
-    runner, reloader = _RecordingRunner({"cfa", "collector"}), Reloader(load(file), file)
+    runner, reloader = RecordingRunner({"cfa", "collector", "canary"}), Reloader(load(file), file)
     async with reloader.serving(runner):
         append(file, "  blog: [")
         reloader.config.gateway_folder.update_registry(lambda registry: registry.with_secret("far", "x", time.time()))
         await until(lambda: reloader.config.joined_locations)
-    assert runner.started.keys() == {"cfa"}
+    assert (runner.started.keys(), runner.updated.keys()) == ({"cfa"}, {"canary"})
     inventory = runner.started["cfa"].cfa.inventory
     assert (inventory.joined, list(inventory.services)) == (("far",), ["shop"])
 
@@ -138,7 +138,7 @@ async def test_a_reload_changes_the_assignment_without_restarting_the_gateway(fi
 
 
 async def test_a_reload_lists_the_keys_that_were_edited(file):
-    runner, reloader = _RecordingRunner({"cfa", "canary"}), Reloader(load(file), file)
+    runner, reloader = RecordingRunner({"cfa", "canary"}), Reloader(load(file), file)
     file.write_text(file.read_text().replace("cfa: {", "cfa: {objectives: {tables: {shop: 0.9}}, "))
     append(file, "  blog: {url: 'http://blog.example/', objective: 99 %}\n")
     outcome = await reloader._handle_request(runner, ReloadRequest())
