@@ -85,6 +85,13 @@ WORDING = {
         "check that the service runs; `fivenines config check --ask` shows why its counters cannot be read",
         "readable again",
     ),
+    TroubleKind.RELOAD_REJECTED: Wording(
+        "configuration of fivenines",
+        "fivenines has rejected its changed configuration",
+        "The old settings still run, but a restart would read the rejected file.",
+        "correct the file, or undo the change; `fivenines config check` lists its mistakes",
+        "accepted again",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

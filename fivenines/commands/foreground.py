@@ -19,7 +19,8 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
 from fivenines.commands.options import load_config_or_exit, print_warnings, require_runnable_checks
 from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
-from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.auto_reload import AutoReload
+from fivenines.embedded.reloading import Reloader, file_to_reload
 from fivenines.embedded.systemd import SystemdNotifier
 from fivenines_core.io.optional_output import make_output_optional
 
@@ -31,13 +32,14 @@ def print_progress(line: str) -> None:
     typer.echo(f"fivenines: {line}", err=True)
 
 
-def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
+def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: bool = False) -> Reloader:
     """Load the configuration for ``--config`` and ``--state-dir``; the latter is applied again on each reload."""
     make_output_optional()
+    auto = AutoReload(file_to_reload(path)) if auto_reload else None
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings(config.origin.warnings)
     require_runnable_checks(config)
-    return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress)
+    return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress, auto=auto)
 
 
 async def run_in_foreground(

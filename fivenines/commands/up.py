@@ -1,6 +1,7 @@
 """The command ``fivenines up``: monitor the configured services from this machine, or else run the demo (shell)."""
 
 from functools import partial
+from typing import Annotated
 
 import typer
 
@@ -33,6 +34,9 @@ def up(
     state_dir: StateDirOption = None,
     listen: ListenOption = None,
     quiet: QuietOption = False,
+    auto_reload: Annotated[
+        bool, typer.Option("--auto-reload", help="Apply each change of the configuration file and its includes.")
+    ] = False,
 ) -> None:
     """Start monitoring the services in fivenines.yaml.
 
@@ -41,25 +45,29 @@ def up(
 
     With --listen, canaries in other locations can join: see fivenines locations.
 
+    With --auto-reload, a changed file is applied once it has stopped changing. A rejected one opens a ticket, and the
+    old settings stay in effect.
+
     Example: fivenines up
 
     Example: fivenines up --listen 8443
+
+    Example: fivenines up --auto-reload
     """
     address = parse_listen_option(listen)
-    reloader = make_reloader(config, state_dir)
+    reloader = make_reloader(config, state_dir, auto_reload=auto_reload)
     loaded = reloader.config
     if not loaded.services:
         if address or loaded.gateway.listen:
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
+        if auto_reload:
+            fail("fivenines up: --auto-reload does not apply to the demo; add services to fivenines.yaml first.")
         from fivenines.commands.demo import run_demo  # noqa: PLC0415 - 9 MB that only the demo needs
 
         return run_demo(reloader, "up", quiet=quiet)
+    greet = partial(_print_welcome, listen=address, auto_reload=auto_reload)
     try:
-        run(
-            run_in_foreground(
-                run_monitoring(reloader, address), partial(_print_welcome, listen=address), reloader, quiet=quiet
-            )
-        )
+        run(run_in_foreground(run_monitoring(reloader, address), greet, reloader, quiet=quiet))
     except StartupConflict as error:
         fail(f"fivenines up: {error}")
     except ExceptionGroup as group:
@@ -68,7 +76,7 @@ def up(
         raise typer.Exit from None
 
 
-def _print_welcome(config: Config, listen: ListenAddress | None = None) -> None:
+def _print_welcome(config: Config, listen: ListenAddress | None = None, *, auto_reload: bool = False) -> None:
     names = list(config.services)
     more = f" and {len(names) - MAX_NAMED_SERVICES:,} more" if len(names) > MAX_NAMED_SERVICES else ""
     typer.echo(f"\n  Watching  {' · '.join(names[:MAX_NAMED_SERVICES])}{more}")
@@ -79,7 +87,7 @@ def _print_welcome(config: Config, listen: ListenAddress | None = None) -> None:
         f"  Pages to  {' · '.join(_describe_destination(destination, config) for destination in destinations_by_name(config.cfa.destinations).values())}"
     )
     typer.echo("  Look      fivenines status · fivenines incidents")
-    typer.echo("  Change    edit the file, then: fivenines config reload")
+    typer.echo(f"  Change    edit the file{'' if auto_reload else ', then: fivenines config reload'}")
     typer.echo(f"  Logs      {log_file(config.state_dir)}")
     typer.echo("  Stop      Ctrl-C\n")
 

@@ -20,10 +20,14 @@ EXTENSION_PREFIX = "x-"
 
 
 class Includes:
-    """Reads one configuration. ``files`` lists the included files in the order in which they were read."""
+    """Reads one configuration. ``files`` lists the included files in the order in which they were read.
+
+    ``patterns`` lists the entries with wildcards, each after the folder in which it starts.
+    """
 
     def __init__(self, environ: Mapping[str, str]) -> None:
         self.files: list[Path] = []
+        self.patterns: list[tuple[Path, str]] = []
         self.warnings: list[str] = []
         self._environ = environ
         self._seen: set[Path] = set()
@@ -53,6 +57,7 @@ class Includes:
                 raise node.error(f"include: {names}, which is a cycle", "remove this entry")
             yield folder / pattern
             return
+        self.patterns.append((folder, pattern))
         base = next(parent for parent in Path(pattern).parents if not glob.has_magic(str(parent)))
         try:
             next((folder / base).iterdir(), None)  # glob takes a folder that it cannot list for an empty one

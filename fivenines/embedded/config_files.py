@@ -59,6 +59,12 @@ def check_problems(config: Config, skip: Collection[str] = ()) -> Iterator[str]:
             yield _at(config, location, problem)
 
 
+def place_of(config: Config, key: str) -> str:
+    """Return ``file:line`` of a dotted key, or of the nearest key above it that is written."""
+    _, node, line = locate(tuple(key.split(".")), config.origin.tree)
+    return f"{node.file}:{line}"
+
+
 def _at(config: Config, location: KeyPath, problem: str) -> str:
     path, node, line = locate(location, config.origin.tree)
     return f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"

@@ -15,6 +15,7 @@ from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable
 from functools import cache, partial
 from pathlib import Path
+from time import monotonic
 
 from prometheus_client import Gauge
 
@@ -32,8 +33,9 @@ from fivenines.config.changes import (
 )
 from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded import preflight
+from fivenines.embedded.auto_reload import AutoReload
 from fivenines.embedded.component_specs import ComponentSpec
-from fivenines.embedded.config_files import find_problems
+from fivenines.embedded.config_files import find_problems, place_of
 from fivenines.embedded.gateway import COLLECTOR_KEYS
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
@@ -50,7 +52,18 @@ _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
 
 
 class ReloadRejected(Exception):
-    """The new settings cannot be applied; the message has one line per reason."""
+    """The new settings cannot be applied; the message has one line per reason.
+
+    ``may_pass`` is True if the cause lies outside the settings, so that the same ones may be accepted later.
+    """
+
+    def __init__(self, reasons: str, *, may_pass: bool = False) -> None:
+        super().__init__(reasons)
+        self.may_pass = may_pass
+
+
+class _StillChanging(Exception):
+    """A file was written while an automatic reload read it."""
 
 
 @cache
@@ -110,8 +123,13 @@ class ComponentRunner(ABC):
         last_reload_gauge().set(successful)
 
 
+def file_to_reload(path: Path | None) -> Path:
+    """Return the file that a reload reads, given the option ``--config``."""
+    return path or default_file() or Path("fivenines.yaml")
+
+
 class Reloader:
-    """Reloads the configuration file on request.
+    """Reloads the configuration file on request, and with ``auto`` also whenever it has changed.
 
     ``config`` is the configuration in effect. ``amend`` applies command-line overrides to each newly loaded file.
     ``say`` is called with the outcome of each reload, to print it.
@@ -124,11 +142,13 @@ class Reloader:
         amend: Callable[[Config], Config] = lambda config: config,
         say: Callable[[str], None] | None = None,
         purpose: Purpose = EVERYTHING,
+        *,
+        auto: AutoReload | None = None,
     ) -> None:
-        self._purpose = purpose
+        self._purpose, self._auto = purpose, auto
         self.config = config
         _ = config.cfa.burn_rates  # read them now, so that a reload can tell whether their file has changed
-        self._path = path or default_file() or Path("fivenines.yaml")
+        self._path = file_to_reload(path)
         self._apply_overrides, self._print_progress = amend, say
         self._hangup = asyncio.Event()
         self._lock = asyncio.Lock()
@@ -163,6 +183,8 @@ class Reloader:
         ):
             tasks.add(group.create_task(on_sighup()))
             tasks.add(group.create_task(self._follow_registry(runner)))
+            if self._auto is not None:
+                tasks.add(group.create_task(self._auto.run(partial(self._reload_changed_file, runner, self._auto))))
             yield
             for task in tasks:
                 task.cancel()
@@ -170,12 +192,29 @@ class Reloader:
     async def _handle_request(self, runner: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
         if request.file not in (None, str(self._path.resolve())):
             return None
-        outcome = await self._try_reload(runner, self._load_file, apply=request.apply)
+        outcome = await self._try_reload(runner, self._load_file, apply=request.apply, auto=self._auto)
         if request.apply or outcome.problems:
-            with contextlib.suppress(OSError):  # a full disk must not end the monitoring
-                runner.report(successful=not outcome.problems)
-            self.announce(str(outcome), failed=bool(outcome.problems))
+            self._publish(runner, outcome)
         return outcome
+
+    async def _reload_changed_file(self, runner: ComponentRunner, auto: AutoReload) -> None:
+        def load_settled() -> Config:
+            try:
+                return self._load_file()
+            finally:
+                if not auto.is_unchanged():
+                    raise _StillChanging
+
+        known_problems = auto.problems
+        with contextlib.suppress(_StillChanging):
+            outcome = await self._try_reload(runner, load_settled, apply=True, auto=auto)
+            if auto.problems != known_problems or (outcome.changed and not outcome.problems):
+                self._publish(runner, outcome)
+
+    def _publish(self, runner: ComponentRunner, outcome: ReloadOutcome) -> None:
+        with contextlib.suppress(OSError):  # a full disk must not end the monitoring
+            runner.report(successful=not outcome.problems)
+        self.announce(str(outcome), failed=bool(outcome.problems))
 
     async def _follow_registry(self, runner: ComponentRunner) -> None:
         """Apply each change of the joined locations, made by a command or by the other gateway of a pair."""
@@ -208,31 +247,54 @@ class Reloader:
             raise ConfigError(f"{self._path} is empty; is it still being written?")
         return config
 
-    async def _try_reload(self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool) -> ReloadOutcome:
+    async def _try_reload(
+        self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool, auto: AutoReload | None = None
+    ) -> ReloadOutcome:
+        """Reload, and tell ``auto`` what became of the files' present content."""
         async with self._lock:
+            content, may_pass = await asyncio.to_thread(auto.read_content) if auto else b"", False
             try:
-                return await self._reload(runner, load, apply=apply)
+                outcome = await self._reload(runner, load, apply=apply)
             except ReloadRejected as rejection:
-                return ReloadOutcome(runner.name, os.getpid(), problems=str(rejection).splitlines())
+                outcome = ReloadOutcome(runner.name, os.getpid(), problems=str(rejection).splitlines())
+                may_pass = rejection.may_pass
+            if auto is not None and (apply or outcome.problems):
+                auto.record(content, outcome.problems, monotonic(), may_pass=may_pass)
+            return outcome
 
     async def _reload(self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool) -> ReloadOutcome:
         try:
             new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, runner, load)
+        except (ReloadRejected, _StillChanging):
+            raise
         except Exception as error:  # whatever is wrong with the new file, keep the old settings
-            raise ReloadRejected(_error_message(error)) from error
+            may_pass = isinstance(error, preflight.StartupConflict)
+            raise ReloadRejected(_error_message(error), may_pass=may_pass) from error
         if not apply:
             return ReloadOutcome(runner.name, os.getpid(), keys)
         warnings = [*new_config.origin.warnings, *await asyncio.to_thread(runner.warnings, new_config)]
         edited = edited_keys(self.config, new_config, keys)
+        # Resolving is slow with many checks, and results must keep arriving.
+        old, new = [await asyncio.to_thread(runner.resolve, config) for config in (self.config, new_config)]
         try:
-            restarted = await _apply_sections(runner, self.config, new_config, sections)
+            runner.save(new_config, new)
+        except Exception as error:  # nothing has been stopped yet
+            with contextlib.suppress(OSError):
+                runner.save(self.config, old)
+            reason = f"cannot save the new settings: {_error_message(error)}"
+            raise ReloadRejected(reason, may_pass=isinstance(error, OSError)) from error
+        try:
+            restarted = await _apply_sections(runner, old, new, sections)
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config = new_config
             return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings, edited=edited)
         gc.collect()  # closes the files and locks of a partly constructed component
-        await _apply_sections(runner, new_config, self.config, sections, rollback=True)
+        old = await asyncio.to_thread(runner.resolve, self.config)
+        with contextlib.suppress(OSError):  # a full disk may be the reason for the rollback
+            runner.save(self.config, old)
+        await _apply_sections(runner, new, old, sections)
         raise ReloadRejected(reason)
 
     def _load_and_validate(
@@ -246,7 +308,10 @@ class Reloader:
             changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
             {"state_dir", "time_zone", "defaults", "services", "notify", *own_sections, *runner.followed},
         )
-        problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, runner.fixed)]
+        problems = [
+            f"{place_of(new_config, key)}: {key} cannot change while running; restart for it"
+            for key in keys_under(keys, runner.fixed)
+        ]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
         problems += runner.problems(old, new)
         if problems:
@@ -262,7 +327,7 @@ class Reloader:
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
         if problems := [*find_problems(new_config, sections), *_storage_problems(sections)]:
-            raise ReloadRejected("\n".join(problems))
+            raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart
         return new_config, keys if sections or reassigned else keys_under(keys, runner.followed), sections
@@ -279,29 +344,23 @@ def _storage_problems(sections: set[str]) -> list[str]:
     ]
 
 
-async def _apply_sections(
-    runner: ComponentRunner, old: Config, new: Config, sections: set[str], *, rollback: bool = False
-) -> list[str]:
-    """Make the components of ``sections`` use the configuration ``new``, and return the names of those restarted."""
-    resolved = await asyncio.to_thread(runner.resolve, new)  # slow with many checks, and results must keep arriving
-    with contextlib.suppress(*([OSError] if rollback else [])):  # a full disk may be the reason for the rollback
-        runner.save(new, resolved)
-    previous = await asyncio.to_thread(runner.resolve, old)
-    before = [component for component in runner.components(previous) if component.section in sections]
-    after = [component for component in runner.components(resolved) if component.section in sections]
-    in_place = not needs_restart(previous.canary, resolved.canary)
+async def _apply_sections(runner: ComponentRunner, old: Config, new: Config, sections: set[str]) -> list[str]:
+    """Change the components of ``sections`` between two resolved configurations; return the names of those restarted."""
+    before = [component for component in runner.components(old) if component.section in sections]
+    after = [component for component in runner.components(new) if component.section in sections]
+    in_place = not needs_restart(old.canary, new.canary)
     updating = [component for component in after if in_place and component.kind == "canary" and component in before]
     starting = [component for component in after if component not in updating]
     stopping = [component for component in before if component not in updating]
     for component in reversed([*starting, *stopping]):
         await runner.stop(component)
     for component in (component for component in starting if component.wave == 0):
-        await runner.start(component, resolved)
+        await runner.start(component, new)
     for component in updating:  # only now, so that no check is sent for a change that the engine then refuses
-        await runner.update(component, resolved)
-    await runner.distribute(resolved)  # before canaries start here, which may wait for a target that is down
+        await runner.update(component, new)
+    await runner.distribute(new)  # before canaries start here, which may wait for a target that is down
     for component in (component for component in starting if component.wave > 0):
-        await runner.start(component, resolved)
+        await runner.start(component, new)
     return [component.name for component in starting]
 
 

@@ -19,6 +19,7 @@ class TroubleKind(StrEnum):
     COMPONENT_FAILED = "component_failed"
     REPLICAS_INDISTINCT = "replicas_indistinct"
     COUNTERS_UNREADABLE = "counters_unreadable"
+    RELOAD_REJECTED = "reload_rejected"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 
@@ -30,7 +31,7 @@ class TroubleKind(StrEnum):
     @property
     def notifies_each_report(self) -> bool:
         """True if a further report is news although the ticket is open, as when another service is unwatched."""
-        return self.is_event or self is TroubleKind.COUNTERS_UNREADABLE
+        return self.is_event or self in (TroubleKind.COUNTERS_UNREADABLE, TroubleKind.RELOAD_REJECTED)
 
 
 @dataclass(frozen=True, slots=True)

@@ -117,6 +117,35 @@ def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path:
     assert CliRunner().invoke(app, ["config", "reload", "--config", str(setup.file)]).exit_code == 2
 
 
+@pytest.mark.proof
+def test_a_separate_canary_takes_a_change_in_place(tmp_path: Path) -> None:
+    with site() as shop, site() as blog:
+        setup = Setup(tmp_path, services={"shop": shop.url()})
+        setup.settings["canary"] |= {"collectors": [f"http://127.0.0.1:{setup.settings['collector']['port']}"]}
+        setup.write()
+        canary = (FIVENINES, "canary", "run", "--zone", "local")
+        with setup.running(FIVENINES, "collector", "run"), setup.running(*canary) as process:
+            both = {"shop": shop.url(), "blog": blog.url()}
+            setup.write(services=both)
+            process.send_signal(signal.SIGHUP)
+            until(lambda: blog.asked)
+            assert setup.reload(0, services={"blog": blog.url()})["restarted"] == []
+            moved = {"admin_ports": {"local": free_port()}}
+            assert setup.reload(0, services=both, canary=moved)["restarted"] == ["canary-local"]
+
+
+@pytest.mark.proof
+def test_up_follows_the_file_and_its_mistakes_are_tickets(tmp_path: Path) -> None:
+    with site() as shop, site() as blog, site() as hook:
+        setup = Setup(tmp_path, services={"shop": shop.url()}, notify=[{"webhook": hook.url()}])
+        with setup.running(FIVENINES, "up", "--auto-reload"):
+            setup.write(services={"shop": shop.url(), "blog": blog.url()})
+            until(lambda: blog.asked)
+            setup.write(cfa={"prot": 1})
+            until(lambda: told(hook, "ticket"))
+            assert f"{setup.file}:" in told(hook, "ticket")[0]["summary"]
+
+
 @pytest.mark.slow
 def test_no_process_changes_if_another_refuses(tmp_path: Path) -> None:
     setup, port = Setup(tmp_path), free_port()

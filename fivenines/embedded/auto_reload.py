@@ -1,0 +1,135 @@
+"""Watch the configuration files for ``up --auto-reload``, and report a rejected change as a trouble (shell).
+
+At rest it only looks at the files' metadata, through symbolic links. Once that has changed and then stayed the same for
+a while, the files' content decides whether there is anything to reload. Times are monotonic seconds.
+"""
+
+import asyncio
+import contextlib
+import glob
+import hashlib
+import math
+import os
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+from time import monotonic
+from typing import NamedTuple
+
+from fivenines.config.includes import Includes
+from fivenines_core.io.text_file import read_text_file
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.troubles import TroubleKind
+
+POLL_SECONDS = 1.0
+QUIET_SECONDS = 2.0
+HALF_WRITTEN_SECONDS = 10.0
+"""For this long, files that have lost content or are rejected may only be half written."""
+RETRY_SECONDS = 30.0
+"""The wait after a rejection whose cause lies outside the files, such as a missing secret or a port in use."""
+COMPONENT = "reload"
+
+
+class _Stamp(NamedTuple):
+    inode: int
+    size: int
+    changed_ns: int
+
+
+_Stamps = dict[Path, _Stamp]
+
+
+class AutoReload:
+    """Decides when to reload the file ``path``. Create it before that file is first loaded, or a change may be missed."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._includes = Includes(os.environ)
+        self._tried = self.read_content()
+        self._settled, self._stamps = self._read_stamps(), _Stamps()
+        self._changed_at, self._due_at, self._retry_at = -math.inf, math.inf, math.inf
+        self.problems: Sequence[str] = ()
+        """The reasons for which the content that was last tried was rejected."""
+        self._reported: Sequence[str] = ()
+
+    async def run(self, reload: Callable[[], Awaitable[None]]) -> None:
+        """Poll until cancelled."""
+        TROUBLES.clear(TroubleKind.RELOAD_REJECTED, COMPONENT)  # a ticket may be open from before a restart
+        while True:
+            await self.poll(reload, monotonic())
+            await asyncio.sleep(POLL_SECONDS)
+
+    async def poll(self, reload: Callable[[], Awaitable[None]], now: float) -> None:
+        """Call ``reload`` if the files have settled with content that is worth trying. It must call :meth:`record`."""
+        stamps = await asyncio.to_thread(self._read_stamps)
+        if stamps != self._stamps:
+            self._stamps, self._changed_at = stamps, now
+            self._due_at = now + (HALF_WRITTEN_SECONDS if _has_lost_content(self._settled, stamps) else QUIET_SECONDS)
+        if now >= self._due_at or (self._is_settled and now >= self._retry_at):
+            content = await asyncio.to_thread(self.read_content)
+            if not await asyncio.to_thread(self.is_unchanged):  # the files may also name further ones
+                return
+            self._settled, self._due_at = stamps, math.inf
+            if content != self._tried or now >= self._retry_at:
+                await reload()
+        elif self._is_settled and self.problems != self._reported and now - self._changed_at >= HALF_WRITTEN_SECONDS:
+            self._report()
+
+    def record(self, content: bytes, problems: Sequence[str], now: float, *, may_pass: bool = False) -> None:
+        """Record the outcome of any reload, also of a manual one. ``content`` was read just before it."""
+        self._tried, self.problems = content, tuple(problems)
+        self._retry_at = now + RETRY_SECONDS if may_pass else math.inf
+        if not problems:
+            self._report()
+
+    def read_content(self) -> bytes:
+        """Find the included files again, and return a digest of all files' names and texts. It blocks."""
+        includes, digest = Includes(os.environ), hashlib.sha256()
+        with contextlib.suppress(Exception):  # whatever is wrong must be corrected in a file that is known by then
+            includes.parse(read_text_file(self._path), self._path)
+        self._includes = includes
+        for file in self._files():
+            with contextlib.suppress(ValueError):
+                digest.update(repr((str(file), read_text_file(file))).encode())
+        return digest.digest()
+
+    def is_unchanged(self) -> bool:
+        """Return True if the files are as the last poll saw them. It blocks."""
+        return self._read_stamps() == self._stamps
+
+    @property
+    def _is_settled(self) -> bool:
+        return self._due_at == math.inf
+
+    def _files(self) -> list[Path]:
+        includes = self._includes
+        files = {self._path, *includes.files}
+        for folder, pattern in includes.patterns:
+            with contextlib.suppress(ValueError):  # a reload rejects such a pattern
+                files.update(folder / name for name in glob.glob(pattern, root_dir=folder, recursive=True))  # noqa: PTH207 -- Path.glob matches hidden files
+        return sorted(files)
+
+    def _read_stamps(self) -> _Stamps:
+        stamps = _Stamps()
+        for file in self._files():
+            with contextlib.suppress(OSError, ValueError):
+                status = file.stat()
+                stamps[file] = _Stamp(status.st_ino, status.st_size, status.st_ctime_ns)
+        return stamps
+
+    def _report(self) -> None:
+        self._reported = self.problems
+        TROUBLES.clear(TroubleKind.RELOAD_REJECTED, COMPONENT)  # so that another mistake counts as news
+        if self.problems:
+            detail = "; ".join(problem.strip() for problem in self.problems)
+            names_file = any(str(file) in detail for file in (self._path, *self._includes.files))
+            detail = detail if names_file else f"{self._path}: {detail}"
+            TROUBLES.report(TroubleKind.RELOAD_REJECTED, COMPONENT, without_secrets(detail))
+
+
+def _has_lost_content(before: _Stamps, after: _Stamps) -> bool:
+    """Return True if a file is gone or emptied, or is shorter without having been replaced as a whole."""
+    return any(
+        (new := after.get(file)) is None or (new.size < old.size and (new.inode == old.inode or not new.size))
+        for file, old in before.items()
+    )
