@@ -115,14 +115,15 @@ def test_kubernetes_canaries_start_from_their_secrets(tmp_path: Path) -> None:
                 create) install -D -g {IMAGE["USER"]} -m 0440 /dev/stdin ../$6/token ;;
             esac
         }}\n"""
-        install, reload = blocks(PAGE, "Kubernetes")
+        (install,) = blocks(PAGE, "Kubernetes")
         centre.run(kubectl + install)
         for canary in canaries:
             start(canary)
         wait_until_all_probe(world, centre, canaries)
         with (folder / "fivenines.yaml").open("a") as file:
             file.write("time_zone: Europe/Berlin\n")
-        assert "reloaded" in centre.run(kubectl + reload)
+        saved = centre.folder / "state/resolved.json"
+        until(lambda: "Europe/Berlin" in saved.read_text())
 
 
 def test_the_units_run_a_centre_and_a_canary(tmp_path: Path) -> None:

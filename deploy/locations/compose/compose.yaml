@@ -34,7 +34,7 @@ services:
         for location in az1 az2 az3; do
           fivenines locations add $$location --replace --token-file /var/lib/fivenines-tokens/$$location
         done
-        exec fivenines up --listen 0.0.0.0:8443
+        exec fivenines up --auto-reload --listen 0.0.0.0:8443
     # A folder, because a mounted file keeps its old content when an editor replaces it.
     volumes: [./config:/etc/fivenines:ro, centre:/var/lib/fivenines, tokens:/var/lib/fivenines-tokens]
     ports: ["127.0.0.1:8080:8080", "8443:8443"]   # the console; the port for canaries on other machines

@@ -29,14 +29,14 @@ spec:
       containers:
         - name: centre
           image: fivenines
-          args: [up, --listen, "0.0.0.0:8443"]
+          args: [up, --auto-reload, --listen, "0.0.0.0:8443"]
           workingDir: /etc/fivenines
           ports: [{name: canaries, containerPort: 8443}]
           readinessProbe: {httpGet: {path: /healthz, port: canaries, scheme: HTTPS}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
-            - {name: config, mountPath: /etc/fivenines}
+            - {name: config, mountPath: /etc/fivenines}   # no subPath: such a mount never gets a change
             - {name: state, mountPath: /var/lib/fivenines}
             - {name: tmp, mountPath: /tmp}
       volumes:

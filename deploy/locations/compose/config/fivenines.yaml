@@ -1,4 +1,4 @@
-# The centre's configuration. After a change: docker compose exec centre fivenines config reload
+# The centre's configuration. A change is applied within seconds; a rejected one opens a ticket.
 state_dir: /var/lib/fivenines
 
 services:
