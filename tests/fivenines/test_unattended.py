@@ -94,7 +94,7 @@ class Flaky(ComponentTasks):
         """Return the one component."""
         return (ComponentSpec("collector", "collector", None, "", 0),)
 
-    async def run(self, _component, _config, ready):
+    async def run(self, _component, _config, ready, _live):
         """Become ready unless an error waits, and fail with the next error."""
 
         async def fail():
