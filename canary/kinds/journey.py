@@ -125,7 +125,7 @@ class _Journey:
         If it is cancelled, it cleans up first.
         """
         session, began = Session(values={UUID: str(uuid.uuid4())}), monotonic()
-        cleanup_ends = probe.deadline + min(max(0.0, probe.deadline - began), MAX_CLEANUP_SECONDS)
+        cleanup_seconds = min(max(0.0, probe.deadline - began), MAX_CLEANUP_SECONDS)
         traces: list[Trace] = []
         timed: list[TimedStep] = []
         failure: Trace | None = None
@@ -137,7 +137,7 @@ class _Journey:
             if step.settings.always:  # a cleanup that hangs leaves time for the others
                 remaining = sum(later.settings.always for later in self._steps[index:])
                 now = max(started, deadline)
-                deadline = now + (cleanup_ends - now) / remaining
+                deadline = now + (deadline + cleanup_seconds - now) / remaining
             sending = asyncio.create_task(self._run_step(step, probe, session, deadline))
             try:
                 trace = await asyncio.shield(sending)

@@ -146,6 +146,6 @@ class _MonitoringComponents(ComponentTasks):
         async def run_component(started: asyncio.Event) -> None:
             await component_coroutine(component.kind, config, component.zone, started, live)
 
-        # Canaries get their own event loop. The alarm engine can block the shared loop with computation, and a canary
-        # that is stalled like that marks its own results as untrusted.
+        # Canaries get their own event loop. The alarm engine can block the shared loop with computation, which would
+        # make probes late.
         await (run_in_own_loop(run_component, ready) if component.kind == "canary" else run_component(ready))

@@ -234,8 +234,7 @@ class Reloader:
         """Log a message and print it."""
         logger.log(logging.ERROR if failed else logging.INFO, "%s", message)
         if self._print_progress is not None:
-            with contextlib.suppress(OSError):  # a closed terminal must not end the monitoring
-                self._print_progress(message)
+            self._print_progress(message)
 
     def _with_locations(self, names: tuple[str, ...]) -> Config:
         return self.config.with_joined_locations(names)
