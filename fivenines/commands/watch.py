@@ -43,6 +43,12 @@ ObjectiveOption = Annotated[
     str | None,
     typer.Option("--objective", metavar="PERCENT", help="The availability target, such as 99.9. Default: 99.99."),
 ]
+VersionHeaderOption = Annotated[
+    str | None,
+    typer.Option(
+        "--version-header", help="The response header that holds the service's version, for 'fivenines gate'."
+    ),
+]
 
 
 def watch(
@@ -57,12 +63,7 @@ def watch(
     notify: NotifyOption = None,
     page_after: PageAfterOption = None,
     objective: ObjectiveOption = None,
-    version_header: Annotated[
-        str | None,
-        typer.Option(
-            "--version-header", help="The response header that holds the service's version, for 'fivenines gate'."
-        ),
-    ] = None,
+    version_header: VersionHeaderOption = None,
     mail_server: Annotated[
         str | None, typer.Option("--mail-server", help="The SMTP server for mailto, as HOST[:PORT].")
     ] = None,
