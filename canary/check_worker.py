@@ -21,11 +21,11 @@ from canary.kinds.runner import CheckRunner
 from canary.open_loop import OpenLoop
 from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult, Recorder
+from canary.retry_sender import RetrySender
 from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import Host
 from canary.schedule.probe_slots import ProbeSlots, Slot, probe_capacity
-from canary.schedule.retry_sender import RetrySender
 from canary.schedule.schedule import Missed, Tick, schedules_of
 from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.open_files import file_limit
