@@ -1,14 +1,9 @@
 """The ``python`` check: an async function from a file or an installed package (shell)."""
 
-import hashlib
-import inspect
 import re
-import sys
-from functools import cached_property, lru_cache
-from importlib.metadata import entry_points
+from functools import cached_property
 from pathlib import Path
 from time import monotonic
-from types import ModuleType
 from typing import Any, Literal
 
 from pydantic import Field, JsonValue
@@ -16,8 +11,10 @@ from pydantic import Field, JsonValue
 from canary.client.probe import Probe
 from canary.client.trace import AttemptFailed
 from canary.kinds.kind import MAX_NAME_CHARS, SimpleKind
-from canary.probes import python as interface
-from canary.probes.python import GROUP, ProbeContext, ProbeFailed
+from canary.probes.child import TIMED_OUT
+from canary.probes.function import Function, function_of
+from canary.probes.process import Code
+from canary.probes.python import ProbeContext
 from canary.web.sent_secrets import named_secrets
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.observation import Phase
@@ -58,13 +55,17 @@ class PythonCheck(SimpleKind):
         return re.sub(r"[^A-Za-z0-9._-]", "-", f"{service}-{self.probe.rpartition(':')[2]}")[:MAX_NAME_CHARS]
 
     @cached_property
-    def function(self) -> interface.Probe:
-        """The function, imported at first use."""
-        return load_probe(self.probe)
+    def function(self) -> Function:
+        """The function, as its file was at first use. Raises ``ValueError`` with the remedy."""
+        return function_of(_read_code(self.probe), self.name)
 
     def prepare(self) -> None:
-        """Import the function now, because that blocks."""
-        _ = self.function
+        """Import the function now, to find what is wrong with it."""
+        try:
+            self.function.prepare()
+        except ValueError as error:
+            vars(self).pop("function", None)  # the next try reads the file again
+            raise ValueError(self._masked(str(error))) from None
 
     async def run(self, probe: Probe) -> None:
         """Call the function."""
@@ -72,74 +73,30 @@ class PythonCheck(SimpleKind):
         context = ProbeContext(self.name, probe.tools.host, probe.tools.zone, probe.deadline, self.options)
         began = monotonic()
         try:
-            returned = await self.function(context)
-        except ProbeFailed as failure:
-            raise AttemptFailed("check_failed", self._masked(str(failure))) from failure
-        except TimeoutError:
-            raise
-        except (Exception, SystemExit) as error:
-            raise AttemptFailed("check_raised", self._masked(f"{type(error).__name__}: {error}")) from error
+            reason, detail = await self.function.call(context)
         finally:
             probe.trace.http_ms = (monotonic() - began) * 1000
-        if returned is False and _names_file(self.probe):  # what an entry point returns is ignored, as documented
-            raise AttemptFailed("check_failed", "the function returned False")
+        if reason == TIMED_OUT:
+            raise TimeoutError
+        if reason:
+            raise AttemptFailed(reason, self._masked(detail))
 
     def _masked(self, message: str) -> str:
         return without_secrets(message, named_secrets(self.options))
-
-
-def load_probe(name: str) -> interface.Probe:
-    """Load the async function ``FILE.py:FUNCTION``, or an entry point. Raises ``ValueError`` with the remedy."""
-    function = _from_file(name) if _names_file(name) else _from_entry_point(name)
-    if not inspect.iscoroutinefunction(function):
-        raise ValueError(f"probe {name!r} is no async function; write `async def`, or start a script with `run`")
-    try:
-        inspect.signature(function).bind(None)
-    except TypeError:
-        raise ValueError(f"probe {name!r} must take one argument, the context") from None
-    return function
 
 
 def _names_file(name: str) -> bool:
     return ".py:" in name or name.endswith(".py")
 
 
-def _from_entry_point(name: str) -> object:
-    offered = {entry.name: entry for entry in entry_points(group=GROUP)}
-    if name not in offered:
-        raise ValueError(
-            f"no probe {name!r} in the entry point group {GROUP}; there: {', '.join(sorted(offered)) or 'none'}. "
-            "For a function in a file, write FILE.py:FUNCTION"
-        )
-    return offered[name].load()
-
-
-def _from_file(name: str) -> object:
-    file, _, function = name.rpartition(":")
+def _read_code(name: str) -> Code:
+    if not _names_file(name):
+        return Code(name)
+    file = name.rpartition(":")[0]
     if not file:
         raise ValueError(f"name the function too, as in {name}:FUNCTION")
     path = Path(file).expanduser()
     try:
-        module = _import_file(path.resolve(), path.read_bytes())
+        return Code(name, str(path.resolve()), path.read_bytes())
     except OSError as error:
         raise ValueError(f"{file} cannot be read: {error.strerror}; check the path and its permissions") from error
-    if not hasattr(module, function):
-        offered = ", ".join(name for name, _ in inspect.getmembers(module, inspect.iscoroutinefunction))
-        raise ValueError(f"{file} has no function {function!r}; its async functions: {offered or 'none'}")
-    return getattr(module, function)
-
-
-@lru_cache(maxsize=256)
-def _import_file(path: Path, source: bytes) -> ModuleType:
-    """Execute each version of a file once. As a script can, it may import the modules beside it."""
-    name = f"fivenines_check_{hashlib.sha256(bytes(path)).hexdigest()[:12]}"
-    module = sys.modules[name] = ModuleType(name)  # dataclasses look their module up
-    module.__file__ = str(path)
-    if str(path.parent) not in sys.path:
-        sys.path.append(str(path.parent))
-    try:
-        exec(compile(source, path, "exec"), vars(module))  # noqa: S102 -- the user's own check
-    except (Exception, SystemExit) as error:
-        problem = without_secrets(f"{type(error).__name__}: {error}")
-        raise ValueError(f"{path.name} cannot be imported: {problem}") from error
-    return module

@@ -1,1 +1,1 @@
-"""The package of the documented import path ``canary.probes.python``. The code is in :mod:`canary.kinds`."""
+"""Python functions as checks: the documented interface :mod:`canary.probes.python`, and the processes that run them."""

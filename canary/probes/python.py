@@ -1,8 +1,8 @@
 """The interface for probes written in Python: async functions in the entry point group ``fivenines.probes`` (pure).
 
 The function takes a :class:`ProbeContext`. It returns nothing if the target is healthy, and otherwise raises
-:class:`ProbeFailed` with its own message, or any other exception. It must not block, and it is cancelled at its
-deadline.
+:class:`ProbeFailed` with its own message, or any other exception. It runs in a process of its own, and is cancelled
+at its deadline.
 """
 
 from collections.abc import Awaitable, Callable, Mapping

@@ -21,6 +21,11 @@ _GUARD = "trap '' TERM HUP; read _; kill -s KILL 0"
 """Leads the group, so that its id is not reused, and kills it if this process dies and so closes the guard's input."""
 
 
+def start_guard() -> subprocess.Popen[bytes]:
+    """Start a process group that is killed when the returned process's input is closed."""
+    return subprocess.Popen((SHELL, "-c", _GUARD), stdin=subprocess.PIPE, env={}, process_group=0)  # noqa: S603
+
+
 async def run_in_group(argv: Sequence[str], env: Mapping[str, str], cwd: Path | None, output: bytearray) -> int:
     """Return the program's exit status, or minus the signal that ended it. Raises ``OSError`` if it cannot start.
 
@@ -29,7 +34,7 @@ async def run_in_group(argv: Sequence[str], env: Mapping[str, str], cwd: Path | 
     """
     loop = asyncio.get_running_loop()
     waiter = ThreadPoolExecutor(1, "wait for command")
-    guard = subprocess.Popen((SHELL, "-c", _GUARD), stdin=subprocess.PIPE, env={}, process_group=0)  # noqa: S603, ASYNC220
+    guard = start_guard()
     groups = [guard.pid]
     try:
         with _collected(output) as pipe:

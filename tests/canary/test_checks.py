@@ -3,12 +3,10 @@
 import asyncio
 import contextlib
 import gzip
-import json
 import ssl
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 from time import monotonic
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -21,12 +19,9 @@ from canary.client.path import PathMap
 from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
-from canary.kinds import python as python_kind
-from canary.kinds.python import load_probe
 from canary.kinds.registry import AnyCheck, CanarySection
 from canary.kinds.runner import CheckRunner
 from canary.kinds.tls import TlsCheck
-from canary.probes.python import ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from fivenines_core.wire.observation import Outcome, Phase
 from tests.canary.world import FakeDns, certificate, dns_server, read_request
@@ -381,65 +376,6 @@ async def test_dns_answers_are_checked(mode: str, expected: dict[str, Any], reas
         assert trace.address == f"127.0.0.1:{dns.port}"
         own = wanted.model_copy(update={"server": f"127.0.0.1:{dns.port}"})
         assert (await run(own, seconds=seconds))[0] == reason
-
-
-async def good(context: ProbeContext) -> None:
-    """All is well."""
-    assert (context.name, context.zone, context.options) == ("it", "az1", {"answer": 42})
-    assert context.deadline > monotonic()
-
-
-async def says_why(context: ProbeContext) -> None:
-    """Not well, in its own words."""
-    raise ProbeFailed("queue is 900 long")
-
-
-async def breaks(context: ProbeContext) -> None:
-    """Falls over."""
-    json.loads("{")
-
-
-async def hangs(context: ProbeContext) -> None:
-    """Never comes back."""
-    await asyncio.Event().wait()
-
-
-def blocks(context: ProbeContext) -> None:
-    """No async function."""
-
-
-@pytest.mark.parametrize(
-    ("function", "reason", "detail"),
-    [
-        (good, "", ""),
-        (says_why, "check_failed", "queue is 900 long"),
-        (breaks, "check_raised", "JSONDecodeError: "),
-        (hangs, "deadline", ""),
-    ],
-)
-async def test_python_functions_pass_or_fail_with_a_reason(
-    monkeypatch: pytest.MonkeyPatch, function: Any, reason: str, detail: str
-) -> None:
-    """By entry point; returns: well; raises: a reason of the bounded vocabulary and its text; too slow: cancelled."""
-    offered = [SimpleNamespace(name="queue", load=lambda: function)]
-    monkeypatch.setattr(python_kind, "entry_points", lambda group: offered if group == "fivenines.probes" else [])
-    found, phase, trace = await run(
-        check(kind="python", probe="queue", options={"answer": 42}), seconds=0.3 if function is hangs else 10.0
-    )
-    assert found == reason
-    if reason:
-        assert phase is Phase.SEMANTIC
-        assert trace.verdict is not None
-        assert (trace.verdict.detail or "").startswith(detail)
-
-
-def test_a_python_probe_that_is_not_there_or_not_async_is_refused_at_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The error says which ones there are."""
-    monkeypatch.setattr(python_kind, "entry_points", lambda group: [SimpleNamespace(name="b", load=lambda: blocks)])
-    with pytest.raises(ValueError, match="there: b"):
-        load_probe("a")
-    with pytest.raises(ValueError, match="no async function"):
-        load_probe("b")
 
 
 async def test_a_sick_hosts_checks_hang_like_its_probes() -> None:

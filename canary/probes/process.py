@@ -1,0 +1,134 @@
+"""Start one process of :mod:`canary.probes.child`, and exchange messages with it (shell).
+
+Threads do all the waiting, so nothing that the process does or leaves undone holds up the caller.
+"""
+
+import contextlib
+import itertools
+import json
+import logging
+import socket
+import subprocess
+import sys
+import time
+from concurrent.futures import Future
+from functools import partial
+from queue import SimpleQueue
+from threading import Lock, Thread
+from typing import NamedTuple
+
+from canary.probes.child import IMPORT, TIMED_OUT
+from canary.probes.python import ProbeContext
+from canary.protocols.process_group import start_guard
+from fivenines_core.model.masking import without_secrets
+
+logger = logging.getLogger("fivenines")
+
+MAX_LINE_BYTES = 4096
+LINE_PAUSE_SECONDS = 0.002
+"""A function that prints without end is slowed down, rather than the canary."""
+_PROGRAM = "import sys; sys.path[:] = sys.argv[2:]; from canary.probes.child import serve; serve(int(sys.argv[1]))"
+
+
+class Code(NamedTuple):
+    """A function's name, with the path and the contents of its file. Both are empty for an entry point."""
+
+    name: str
+    path: str = ""
+    source: bytes = b""
+
+
+class Reply(NamedTuple):
+    """How a call or the import ended. ``reason`` is empty if all is well."""
+
+    reason: str
+    detail: str = ""
+
+
+class FunctionProcess:
+    """A process that runs one function. It ends with this process at the latest. Raises ``OSError`` if it cannot start."""
+
+    def __init__(self, code: Code) -> None:
+        self.started = time.monotonic()
+        self.imported: Future[Reply] = Future()
+        self.ending: Reply | None = None
+        """The reply to all calls that are left, once the process is ending."""
+        self._replies, self._numbers, self._lock = {IMPORT: self.imported}, itertools.count(IMPORT + 1), Lock()
+        self._outbox: SimpleQueue[object] = SimpleQueue()
+        self._outbox.put([code.name, code.path, code.source.decode("latin-1")])
+        self._channel, theirs = socket.socketpair()
+        with theirs:
+            self._guard = start_guard()
+            try:
+                self._process = subprocess.Popen(  # noqa: S603
+                    (sys.executable, "-u", "-c", _PROGRAM, str(theirs.fileno()), *sys.path),
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.STDOUT,
+                    pass_fds=(theirs.fileno(),),
+                    process_group=self._guard.pid,
+                )
+            except OSError:
+                self._guard.communicate()
+                raise
+        for work in (self._send_requests, self._receive_replies, partial(self._log_output, code.name)):
+            Thread(target=work, name=f"check {code.name}", daemon=True).start()
+
+    def call(self, context: ProbeContext) -> tuple[int, Future[Reply]]:
+        """Start a call, and return its number and its reply."""
+        number, reply = next(self._numbers), Future[Reply]()
+        reply.set_running_or_notify_cancel()  # only the process can end it
+        with self._lock:
+            if self.ending is not None:
+                reply.set_result(self.ending)
+            else:
+                self._replies[number] = reply
+                self._outbox.put([number, {name: getattr(context, name) for name in context.__dataclass_fields__}])
+        return number, reply
+
+    def cancel(self, number: int) -> None:
+        """Ask the process to cancel a call."""
+        self._outbox.put([number, None])
+
+    def kill(self) -> None:
+        """Kill the process and those that it started. Its calls time out."""
+        self.ending = self.ending or Reply(TIMED_OUT)
+        self._stop()
+
+    def _stop(self) -> None:
+        assert self._guard.stdin is not None
+        self._process.kill()
+        self._guard.stdin.close()
+
+    def _send_requests(self) -> None:
+        with contextlib.suppress(OSError):
+            for request in iter(self._outbox.get, None):
+                self._channel.sendall(json.dumps(request).encode() + b"\n")
+
+    def _receive_replies(self) -> None:
+        with contextlib.suppress(OSError, ValueError, KeyError), self._channel.makefile("rb") as lines:
+            for number, reason, detail in map(json.loads, lines):
+                if number == IMPORT and reason:
+                    self.ending = Reply(reason, detail)
+                    break
+                self._replies.pop(number).set_result(Reply(reason, detail))
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self._process.wait(1)  # for its own exit status
+        self._stop()
+        status = self._process.wait()
+        how = f"with status {status}" if status >= 0 else f"by signal {-status}"
+        with self._lock:
+            self.ending = ending = self.ending or Reply("check_raised", f"the function's process ended {how}")
+        for reply in self._replies.values():
+            reply.set_result(ending)
+        self._outbox.put(None)
+        self._channel.close()
+        self._guard.wait()
+
+    def _log_output(self, name: str) -> None:
+        """Log what the function prints. If it wrote to the terminal itself, a paused one would make it time out."""
+        assert self._process.stdout is not None
+        with self._process.stdout as output:
+            while line := output.readline(MAX_LINE_BYTES):
+                logger.warning("%s: %s", name, without_secrets(line.decode(errors="replace").rstrip()))
+                time.sleep(LINE_PAUSE_SECONDS)
