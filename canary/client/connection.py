@@ -6,7 +6,7 @@ import errno
 import os
 import socket
 import ssl
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from time import monotonic
 from typing import cast
 
@@ -25,7 +25,7 @@ class ConnectionLost(ConnectionError):
 
 ResponseCallback = Callable[[Response | Exception], None]
 """A callback that receives the response, or else an ``OSError`` or :class:`MalformedHttp`."""
-IsEnough = Callable[[Response], bool]
+IsEnough = Callable[[Response], Awaitable[bool]]
 """Decides whether the part of a response that has arrived suffices, so that an endless body need not end."""
 
 
@@ -52,7 +52,7 @@ class HttpConnection(asyncio.Protocol):
         self._parser: ResponseParser | None = None
         self._callback: ResponseCallback | None = None
         self._is_enough: IsEnough | None = None
-        self._poll: asyncio.TimerHandle | None = None
+        self._poll: asyncio.TimerHandle | asyncio.Task[None] | None = None
         self.usable = False
         self.chain: Chain = ()
         """The certificates of a check's connection."""
@@ -154,9 +154,7 @@ class HttpConnection(asyncio.Protocol):
             self._parser = None  # an idle connection holds no body
             self._deliver(response)
         elif self._is_enough is not None and self._poll is None:
-            self._poll = self._loop.call_later(
-                OPEN_BODY_POLL_SECONDS, self._evaluate_open_body, parser, self._is_enough
-            )
+            self._poll = self._loop.call_later(OPEN_BODY_POLL_SECONDS, self._start_polling, parser, self._is_enough)
 
     def eof_received(self) -> None:
         """Mark the connection unusable, since the peer has closed its side."""
@@ -173,12 +171,22 @@ class HttpConnection(asyncio.Protocol):
         except MalformedHttp as error:
             self._deliver(error)
 
-    def _evaluate_open_body(self, parser: ResponseParser, is_enough: IsEnough) -> None:
+    def _start_polling(self, parser: ResponseParser, is_enough: IsEnough) -> None:
+        self._poll = self._loop.create_task(self._evaluate_open_body(parser, is_enough))
+
+    async def _evaluate_open_body(self, parser: ResponseParser, is_enough: IsEnough) -> None:
+        """Deliver the response if its start suffices. Repeat that if more of it arrived during the evaluation."""
+        try:
+            while self._callback and (response := parser.open_ended()):
+                if await is_enough(response):
+                    self._deliver(response)
+                    self.abort()
+                elif parser.open_ended() == response:
+                    break
+                await asyncio.sleep(OPEN_BODY_POLL_SECONDS)
+        except Exception as error:  # noqa: BLE001 -- raised in the task that awaits the response
+            self._deliver(error)
         self._poll = None
-        response = parser.open_ended() if self._callback else None
-        if response is not None and is_enough(response):
-            self._deliver(response)
-            self.abort()
 
     def _deliver(self, result: Response | Exception) -> None:
         callback, self._callback = self._callback, None

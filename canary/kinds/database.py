@@ -13,9 +13,10 @@ from urllib.parse import SplitResult, unquote
 from pydantic import Field, model_validator
 
 from canary.client.probe import Probe
-from canary.client.trace import AttemptFailed, Trace
+from canary.client.trace import AttemptFailed
 from canary.config.checks import Line, Pattern
 from canary.kinds.server import ServerCheck
+from canary.patterns.search import BoundedSearch
 from canary.protocols.written_value import WrittenValue
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.masking import without_secrets
@@ -83,11 +84,12 @@ class DatabaseCheck(ServerCheck):
         owner = f"{probe.tools.zone}:{probe.tools.host}:{self.name}"
         return WrittenValue(owner, secrets.token_hex(8), KEEP_SECONDS + int(probe.deadline - monotonic()))
 
-    def verify_result(self, result: str | None, trace: Trace) -> None:
+    async def verify_result(self, result: str | None, probe: Probe) -> None:
         """Raise ``AttemptFailed`` unless the result, which is None if there is no row or key, is as expected."""
+        trace, search = probe.trace, BoundedSearch(self.name, probe.deadline)
         if self.expect is not None and not is_expected(result, self.expect):
             wanted = str(self.expect).lower() if isinstance(self.expect, bool) else self.expect
-        elif self.expect_pattern is not None and (result is None or not re.search(self.expect_pattern, result)):
+        elif self.expect_pattern is not None and (result is None or not await search(self.expect_pattern, result)):
             wanted = f"/{self.expect_pattern}/"
         else:
             return

@@ -23,6 +23,7 @@ from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings, IpSettings
 from canary.config.names import DNS_PORT, HostName, NameServer, format_address, host_and_port, is_address
 from canary.kinds.kind import SimpleKind
+from canary.patterns.search import BoundedSearch
 from canary.protocols.dns_records import DnsExpectations
 from canary.protocols.echo import socket_address
 from fivenines_core.wire.observation import Phase
@@ -127,7 +128,7 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
             with await open_tcp(asyncio.get_running_loop(), ip, port) as sock:
                 wire = await self._exchange_tcp(query, sock, host, probe)
         trace.dns_ms = (monotonic() - began) * 1000 - (trace.tls_ms or 0.0)
-        if problem := self.problem(wire):
+        if problem := await self.problem(wire, BoundedSearch(self.name, probe.deadline)):
             raise AttemptFailed(*problem)
 
     async def _resolve_server(self, probe: Probe, host: str, port: int) -> str:

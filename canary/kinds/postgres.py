@@ -104,9 +104,10 @@ class PostgresCheck(DatabaseCheck):
         """Log in, run the query, and write."""
         from canary.protocols.postgres_client import Login, Route, open_session  # noqa: PLC0415 -- needs an extra
 
-        trace, login = probe.trace, Login(self.username or "postgres", self.current_password(), self.database)
+        login = Login(self.username or "postgres", self.current_password(), self.database)
         async with open_session(Route(probe, self, self._tls_settings, self.sslmode), login) as session:
             if self.query or not self.write:
-                self.verify_result(await session.read(self.query or "SELECT 1", probe.deadline - monotonic()), trace)
+                result = await session.read(self.query or "SELECT 1", probe.deadline - monotonic())
+                await self.verify_result(result, probe)
             if self.write and not await session.write_and_read(self.table, self.new_value(probe)):
                 raise AttemptFailed("write_not_read_back", f"the new row is not in {self.table}")

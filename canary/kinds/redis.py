@@ -85,6 +85,6 @@ class RedisCheck(DatabaseCheck):
                 await probe.start_tls(streams[1], self, self.host)
             async with open_session(streams, probe.trace, self.username, self.current_password(), self.db) as session:
                 if self.command or not self.write:
-                    self.verify_result(await session.send(*self.command or ("PING",)), probe.trace)
+                    await self.verify_result(await session.send(*self.command or ("PING",)), probe)
                 if self.write and not await session.write_and_read(self.key_prefix, self.new_value(probe)):
                     raise AttemptFailed("write_not_read_back", "the new key is missing or has another value")

@@ -14,6 +14,8 @@ from canary.client.probe import Probe
 from canary.client.trace import AttemptFailed, Trace
 from canary.kinds.kind import MAX_NAME_CHARS
 from canary.kinds.server import ServerCheck
+from canary.patterns.match import Search
+from canary.patterns.search import BoundedSearch
 from canary.protocols.dialogue import BytesPattern, Dialogue, TalkStep, validate_dialogue
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.observation import Phase
@@ -96,7 +98,7 @@ class TcpCheck(ServerCheck):
             began, earlier_tls_ms = monotonic(), trace.tls_ms or 0.0
             await _send(writer, (self.send or "").encode(), probe)
             if self.expect is not None:
-                await _read_until(reader, re.compile(self.expect.encode()), trace)
+                await _read_until(reader, self.expect, trace, BoundedSearch(self.name, probe.deadline))
             await self._talk(reader, writer, probe)
             await probe.tools.network.inbound(trace.address or "")
             if self.talk or self.send or self.expect:
@@ -107,7 +109,7 @@ class TcpCheck(ServerCheck):
         for number, step in enumerate(self.talk, 1):
             trace.failed_step = f"step {number}, {self.request_summary}"
             await _send(writer, dialogue.message(step), probe)
-            await _await_reply(reader, dialogue, step, trace)
+            await _await_reply(reader, dialogue, step, trace, BoundedSearch(self.name, probe.deadline))
             if step.starttls:
                 dialogue.unread = b""  # plain text must not pass for a reply within TLS
                 await probe.start_tls(writer, self, self.host)
@@ -123,20 +125,24 @@ async def _send(writer: asyncio.StreamWriter, message: bytes, probe: Probe) -> N
         await asyncio.sleep(0)  # uvloop writes at the end of the iteration, and the connection may be closed next
 
 
-async def _read_until(reader: asyncio.StreamReader, pattern: re.Pattern[bytes], trace: Trace) -> None:
+async def _read_until(reader: asyncio.StreamReader, pattern: str, trace: Trace, search: Search) -> None:
     """Read until ``pattern`` matches. Fail if the response ends or grows too long without a match."""
     trace.phase = Phase.WAIT
-    while not pattern.search(trace.body):
+    while not await search(pattern.encode(), trace.body):
         piece = await reader.read(4096)
         trace.body += piece
         if not piece or len(trace.body) > MAX_RESPONSE_BYTES:
-            raise _mismatch(f"nothing like /{pattern.pattern.decode()}/ in {len(trace.body)} bytes", trace)
+            raise _mismatch(f"nothing like /{pattern}/ in {len(trace.body)} bytes", trace)
 
 
-async def _await_reply(reader: asyncio.StreamReader, dialogue: Dialogue, step: TalkStep, trace: Trace) -> None:
+async def _await_reply(
+    reader: asyncio.StreamReader, dialogue: Dialogue, step: TalkStep, trace: Trace, search: Search
+) -> None:
     """Read until the step's expectation is met. ``trace.body`` gets only what this step has seen."""
     trace.phase, trace.body, has_ended = Phase.WAIT, dialogue.unread, False
-    while (is_met := dialogue.consume(step, has_ended=has_ended)) is None and len(trace.body) <= MAX_RESPONSE_BYTES:
+    while (is_met := await dialogue.consume(step, search, has_ended=has_ended)) is None:
+        if len(trace.body) > MAX_RESPONSE_BYTES:
+            break
         piece = await reader.read(4096)
         dialogue.unread += piece
         trace.body += piece

@@ -7,6 +7,7 @@ from typing import Annotated, Self
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
 from canary.config.checks import Pattern
+from canary.patterns.match import Search
 
 _PLACEHOLDER = re.compile(rb"\{\{\s*(\w+)\s*\}\}")
 
@@ -94,10 +95,10 @@ class Dialogue:
             return bytes.fromhex(step.send_hex)
         return _PLACEHOLDER.sub(lambda name: self._groups[name[1].decode()], (step.send or "").encode())
 
-    def consume(self, step: TalkStep, *, has_ended: bool) -> bool | None:
+    async def consume(self, step: TalkStep, search: Search, *, has_ended: bool) -> bool | None:
         """Return whether the unread bytes meet the step's expectation, or None if that depends on further ones."""
         if step.expect is not None:
-            is_met = self._consume_lines(re.compile(step.expect.encode()), has_ended=has_ended)
+            is_met = await self._consume_lines(step.expect.encode(), search, has_ended=has_ended)
         else:
             is_met = self._consume_bytes((step.expect_bytes or "").encode())
         return False if is_met is None and has_ended else is_met
@@ -108,11 +109,11 @@ class Dialogue:
             return True
         return None if expected.startswith(self.unread) else False
 
-    def _consume_lines(self, pattern: re.Pattern[bytes], *, has_ended: bool) -> bool | None:
+    async def _consume_lines(self, pattern: bytes, search: Search, *, has_ended: bool) -> bool | None:
         while b"\n" in self.unread or (has_ended and self.unread):
             line, _, self.unread = self.unread.partition(b"\n")
-            if match := pattern.search(line.removesuffix(b"\r")):
-                numbered = {str(number): group for number, group in enumerate((match[0], *match.groups(b"")))}
-                self._groups |= numbered | match.groupdict(b"")
+            if match := await search(pattern, line.removesuffix(b"\r")):
+                groups = [*enumerate((match.whole, *match.groups)), *match.named.items()]
+                self._groups |= {str(name): group or b"" for name, group in groups}
                 return True
         return None

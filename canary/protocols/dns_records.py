@@ -2,13 +2,13 @@
 
 # ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
 
-import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Literal
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
 
 from canary.config.checks import Pattern
+from canary.patterns.match import Search
 
 if TYPE_CHECKING:
     from dns.message import Message
@@ -47,7 +47,7 @@ class RecordPatterns(BaseModel):
     any: _Patterns = Field((), description="Each of these must match at least one record.")
     none: _Patterns = Field((), description="No record may match any of these.")
 
-    def problem(self, section: "Sequence[RRset]") -> str | None:
+    async def problem(self, section: "Sequence[RRset]", search: Search) -> str | None:
         """Describe the first pattern that the section violates."""
         import dns.rdataclass
         import dns.rdatatype
@@ -59,12 +59,12 @@ class RecordPatterns(BaseModel):
             for record in rrset
         ]
         for pattern in (*self.any, *self.all):
-            if not any(re.search(pattern, record) for record in records):
+            if not any([await search(pattern, record) for record in records]):
                 return f"nothing like /{pattern}/ among {', '.join(map(_type_and_data, records)) or 'none'}"
         for record in records:
-            if unmatched := [pattern for pattern in self.all if not re.search(pattern, record)]:
+            if unmatched := [pattern for pattern in self.all if not await search(pattern, record)]:
                 return f"{_type_and_data(record)} is not like /{unmatched[0]}/"
-            if matched := [pattern for pattern in self.none if re.search(pattern, record)]:
+            if matched := [pattern for pattern in self.none if await search(pattern, record)]:
                 return f"{_type_and_data(record)} is like /{matched[0]}/"
         return None
 
@@ -95,7 +95,7 @@ class DnsExpectations(BaseModel):
     authority: RecordPatterns | None = Field(None, description="Patterns for the records of the authority section.")
     additional: RecordPatterns | None = Field(None, description="Patterns for the records of the additional section.")
 
-    def problem(self, wire: bytes) -> tuple[str, str] | None:
+    async def problem(self, wire: bytes, search: Search) -> tuple[str, str] | None:
         """Return the reason code and detail of the first unmet expectation, or None."""
         import dns.exception
         import dns.message
@@ -109,7 +109,7 @@ class DnsExpectations(BaseModel):
         accepted = (self.expect_rcode,) if isinstance(self.expect_rcode, str) else self.expect_rcode
         if rcode not in accepted:
             return _RCODE_REASONS.get(rcode, "dns_wrong_rcode"), f"{rcode}, expected {' or '.join(accepted)}"
-        return self._records_problem(message, rcode) or self._patterns_problem(message)
+        return self._records_problem(message, rcode) or await self._patterns_problem(message, search)
 
     def _records_problem(self, message: "Message", rcode: str) -> tuple[str, str] | None:
         import dns.rdatatype
@@ -126,13 +126,13 @@ class DnsExpectations(BaseModel):
             return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
         return None
 
-    def _patterns_problem(self, message: "Message") -> tuple[str, str] | None:
+    async def _patterns_problem(self, message: "Message", search: Search) -> tuple[str, str] | None:
         for patterns, section, prefix in (
             (self.answers, message.answer, ""),
             (self.authority, message.authority, "authority: "),
             (self.additional, message.additional, "additional: "),
         ):
-            if patterns and (problem := patterns.problem(section)):
+            if patterns and (problem := await patterns.problem(section, search)):
                 return "dns_wrong_answers", prefix + problem
         return None
 

@@ -7,7 +7,7 @@ import json
 import math
 import operator
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Annotated
@@ -15,7 +15,7 @@ from typing import Annotated
 from pydantic import AfterValidator, Field
 
 from canary.config.json_path import MISSING, equal, find, parse_path
-from canary.web.templates import PLACEHOLDER, Values, as_text, fill, fill_value
+from canary.web.templates import PLACEHOLDER, Values, as_text, fill_value
 
 MAX_CHARS = 1000
 
@@ -67,15 +67,22 @@ class Condition:
             return len(value) if isinstance(value, str | list | dict) else MISSING
         return value
 
-    def holds(self, document: object, values: Values) -> bool:
-        """Evaluate the condition. A missing value, or one that cannot be compared, fails even a negated comparison."""
+    async def holds(
+        self, document: object, values: Values, find_match: Callable[[str, str], Awaitable[object]]
+    ) -> bool:
+        """Evaluate the condition. A missing value, or one that cannot be compared, fails even a negated comparison.
+
+        ``find_match`` fills a pattern and searches a text for it.
+        """
         actual = self.actual(document)
         if self.operator == "has":
             return (actual is not MISSING and actual is not None) != self.is_negated
+        if self.operator == "matches":
+            return (
+                actual is not MISSING and bool(await find_match(str(self.wanted), as_text(actual))) != self.is_negated
+            )
         if isinstance(self.wanted, _OtherPath):
             wanted = find(document, self.wanted.path)
-        elif self.operator == "matches":
-            wanted = fill(str(self.wanted), values, re.escape)
         else:
             wanted = fill_value(self.wanted, values)
         result = None if actual is MISSING or wanted is MISSING else _compare(actual, self.operator, wanted)
@@ -93,8 +100,6 @@ def _compare(actual: object, comparison: str, wanted: object) -> bool | None:
             return as_text(wanted) in actual
         case "contains":
             return _compare(wanted, "in", actual)
-        case "matches":
-            return re.search(str(wanted), as_text(actual)) is not None
     left, right = _as_number(actual), _as_number(wanted)
     return None if left is None or right is None else _ORDERS[comparison](left, right)
 

@@ -11,10 +11,13 @@ from canary.client.client_certificate import refusal_in_response
 from canary.client.connection import IsEnough
 from canary.client.dialer import prepare_connection
 from canary.client.probe import HostTools, Probe
+from canary.client.response import MAX_BODY_BYTES, Response
 from canary.client.tls import HTTP_ALPN
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
 from canary.config.names import format_address, host_and_port, is_address
+from canary.patterns.pacing import take_turn
+from canary.patterns.search import BoundedSearch
 from canary.web.excerpt import quote_url, response_excerpt
 from canary.web.expectations import Mismatch, is_enough, verify_response
 from canary.web.logins import login_secrets, secret_headers
@@ -26,12 +29,15 @@ from canary.web.sent_secrets import body_secrets, http_secrets
 from canary.web.session import Session, cookie_target
 from canary.web.templates import NO_VALUES, PLACEHOLDER, Values, fill_url
 from canary.web.urls import UrlTarget, parse_target, split_url
+from canary.web.visible_text import MAX_CHARS
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.attributes import REDIRECTED_TO, fitting
 from fivenines_core.wire.observation import Connection, Phase
 
 MAX_REPEATS = 2
 """A chain that makes the same request more often is a loop. Once more is normal after a detour to a login server."""
+READING_STEPS_PER_BYTE, QUOTING_STEPS_PER_BYTE = 4, 500
+"""The work of decoding and parsing a body, and of masking the part that is quoted."""
 
 _HTTP_PHASE_REASONS = ("unexpected_status", "header_mismatch", "url_mismatch", "redirect_loop", "bad_redirect")
 _WITHOUT_IDENTITY = dict.fromkeys(("certificate_file", "key_file", "server_name"))
@@ -89,7 +95,7 @@ class Requester:
         trace = await self._tools.http.attempt(attempt)
         if trace.verdict is None:
             try:
-                verify_response(request, message.url, trace, {})
+                await self._verify(message.url, trace, NO_VALUES, probe.deadline)
             except Mismatch as mismatch:
                 self.record(trace, mismatch, http_secrets(message, login_secrets(request)))
         return trace
@@ -109,7 +115,7 @@ class Requester:
             if token and trace.status == 401:
                 self._tokens().discard(token)
             if trace.verdict is None:
-                verify_response(request, session.sent[-1].url, trace, session.values)
+                await self._verify(session.sent[-1].url, trace, session.values, deadline)
         except Mismatch as mismatch:
             trace.ended = trace.ended or monotonic()
             self.record(trace, mismatch, session.secrets())
@@ -132,10 +138,26 @@ class Requester:
     def close(self) -> None:
         """Do nothing: connections belong to the host's pool."""
 
+    async def _verify(self, url: str, trace: Trace, values: Values, deadline: float) -> None:
+        """Evaluate the response when it is its turn. Raises ``Mismatch``, after a turn for quoting the response."""
+        if self._request.needs_body:
+            await _take_turn_for(trace)
+        try:
+            await verify_response(self._request, url, trace, values, BoundedSearch(self._name, deadline))
+        except Mismatch:
+            await take_turn(min(len(trace.body), MAX_CHARS) * QUOTING_STEPS_PER_BYTE)
+            raise
+
     def _enough_by(self, deadline: float, values: Values) -> IsEnough:
         """Return the test for a body that may never end. It is called only when more of the body has arrived."""
         halfway = (monotonic() + deadline) / 2
-        return lambda response: is_enough(self._request, values, response, is_late=monotonic() > halfway)
+
+        async def evaluate(response: Response) -> bool:
+            await _take_turn_for(response)
+            search = BoundedSearch(self._name, deadline)
+            return await is_enough(self._request, values, response, search, is_late=monotonic() > halfway)
+
+        return evaluate
 
     def _constant_message(self) -> Message:
         """Return the request of a check, which changes only with the files of its login."""
@@ -254,6 +276,11 @@ class Requester:
         settings = self._request if is_home else self._request.model_copy(update={"server_name": None})
         attempt = AttemptRequest(endpoint, Connection.FRESH, turn, message.encode, deadline, settings=settings)
         return await self._tools.http.attempt(attempt)
+
+
+async def _take_turn_for(response: Response | Trace) -> None:
+    size = MAX_BODY_BYTES if "content-encoding" in response.headers else len(response.body)
+    await take_turn(size * READING_STEPS_PER_BYTE)
 
 
 def keep_earliest_expiry(trace: Trace, other: Trace) -> None:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 import msgspec
@@ -9,6 +10,7 @@ import msgspec
 from canary.client.response import MAX_BODY_BYTES, Response
 from canary.client.trace import Trace
 from canary.config.json_path import equal, find
+from canary.patterns.match import Match, PatternTooSlow, Search
 from canary.web.conditions import parse_condition
 from canary.web.content_coding import decode_body, decompress
 from canary.web.redirects import REDIRECTS
@@ -36,6 +38,10 @@ class Mismatch(Exception):
         return without_secrets(self._template.format(*shown), secrets)
 
 
+class SlowPattern(Mismatch):
+    """An expectation that could not be decided in time."""
+
+
 class Quoted(NamedTuple):
     """A value in the detail of a mismatch. It is masked before it is cut, since half a secret is not recognized."""
 
@@ -47,7 +53,9 @@ class Quoted(NamedTuple):
         return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
 
 
-def verify_response(request: HttpRequest, url: str, response: Response | Trace, values: Values) -> None:
+async def verify_response(
+    request: HttpRequest, url: str, response: Response | Trace, values: Values, search: Search
+) -> None:
     """Raise :class:`Mismatch` for the first unmet expectation.
 
     ``url`` is the one that responded, and ``values`` fill a step's placeholders.
@@ -56,20 +64,22 @@ def verify_response(request: HttpRequest, url: str, response: Response | Trace, 
     if status not in accepted_codes(request.expect_status):
         expected = ", ".join(map(str, request.expect_status))
         raise Mismatch("unexpected_status", "status {}, expected {}", status, expected)
-    if request.expect_url is not None and not _search(request.expect_url, url, values):
+    if request.expect_url is not None and not await find_match(request.expect_url, url, values, search):
         raise Mismatch("url_mismatch", "the final URL does not match /{}/", request.expect_url)
     if request.expect_headers or request.lacks_headers:
-        _verify_headers(request, response, values)
+        await _verify_headers(request, response, values, search)
     if request.max_body_bytes < min(len(body), MAX_BODY_BYTES):
         raise Mismatch("body_too_large", "more than {} bytes", request.max_body_bytes)
-    if request.needs_body and not (len(body) > MAX_BODY_BYTES and _start_suffices(request, response, values)):
+    if len(body) > MAX_BODY_BYTES and request.needs_body and await _start_suffices(request, response, values, search):
+        return
+    if request.needs_body:
         text = body_text(response.headers, body, request.max_body_bytes)
-        _verify_text(request, text, values)
+        await _verify_text(request, text, values, search)
         if request.expect_json or request.require:
-            _verify_json(request, json_document(text), values)
+            await _verify_json(request, json_document(text), values, search)
 
 
-def is_enough(request: HttpRequest, values: Values, response: Response, *, is_late: bool) -> bool:
+async def is_enough(request: HttpRequest, values: Values, response: Response, search: Search, *, is_late: bool) -> bool:
     """Return True if the rest of a body that has no declared length, and may never end, need not be awaited.
 
     A page that stalls half way is not healthy. So without an expectation of the body this holds only for streams, and
@@ -81,16 +91,23 @@ def is_enough(request: HttpRequest, values: Values, response: Response, *, is_la
         return bool(response.body)
     content_type = response.headers.get("content-type", "")
     if request.needs_body or request.needs_whole_body:
-        return (is_late or not _DOCUMENT.match(content_type)) and _start_suffices(request, response, values)
+        may_be_endless = is_late or not _DOCUMENT.match(content_type)
+        try:
+            return may_be_endless and await _start_suffices(request, response, values, search)
+        except SlowPattern:
+            return True  # more text would not help, and the verdict then names the pattern
     return _STREAM.match(content_type) is not None
 
 
-def _start_suffices(request: HttpRequest, response: Response | Trace, values: Values) -> bool:
+async def _start_suffices(request: HttpRequest, response: Response | Trace, values: Values, search: Search) -> bool:
     """Return True if the expectations of the body are met, whatever follows."""
     if request.needs_whole_body or request.max_body_bytes < MAX_BODY_BYTES:
         return False
     try:
-        _verify_text(request, body_text(response.headers, response.body[:MAX_BODY_BYTES], MAX_BODY_BYTES), values)
+        text = body_text(response.headers, response.body[:MAX_BODY_BYTES], MAX_BODY_BYTES)
+        await _verify_text(request, text, values, search)
+    except SlowPattern:
+        raise
     except Mismatch:
         return False
     return True
@@ -117,35 +134,42 @@ def json_document(text: str) -> object:
         raise Mismatch("json_mismatch", "not JSON: {}", error) from error
 
 
-def _search(pattern: str, text: str, values: Values) -> re.Match[str] | None:
-    return re.search(fill(pattern, values, re.escape), text)
+async def find_match(pattern: str, text: str, values: Values, search: Search) -> Match[str] | None:
+    """Fill the pattern and search for it. Raises :class:`SlowPattern`, which quotes no kept value."""
+    try:
+        return await search(fill(pattern, values, re.escape), text)
+    except PatternTooSlow as error:
+        raise SlowPattern(error.reason, "{}", PatternTooSlow(pattern, text).detail) from None
 
 
-def _verify_headers(request: HttpRequest, response: Response | Trace, values: Values) -> None:
-    def matches(name: str, pattern: str) -> bool:
+async def _verify_headers(request: HttpRequest, response: Response | Trace, values: Values, search: Search) -> None:
+    async def matches(name: str, pattern: str) -> bool:
         """Search the joined value of a repeated header, and each of its lines."""
         value, lines = response.headers.get(name), (response.repeated_headers or {}).get(name, ())
-        return value is not None and any(_search(pattern, text, values) for text in (value, *lines))
+        for text in () if value is None else (value, *lines):
+            if await find_match(pattern, text, values, search):
+                return True
+        return False
 
     def shown(name: str) -> object:
         value = response.headers.get(name.lower())
         return MASK if value and SECRET_NAME.search(name) else Quoted(value)
 
     for name, pattern in request.expect_headers.items():
-        if not matches(name.lower(), pattern):
+        if not await matches(name.lower(), pattern):
             raise Mismatch("header_mismatch", "{}: {}, expected /{}/", name, shown(name), pattern)
     for name, pattern in request.lacks_headers.items():
-        if matches(name.lower(), pattern):
+        if await matches(name.lower(), pattern):
             rule = f"not match /{pattern}/" if pattern else "be absent"
             raise Mismatch("header_mismatch", "{}: {}, which must {}", name, shown(name), rule)
 
 
-def _verify_text(request: HttpRequest, text: str, values: Values) -> None:
+async def _verify_text(request: HttpRequest, text: str, values: Values, search: Search) -> None:
     for part in request.expect_body:
         if fill(part, values) not in text:
             raise Mismatch("body_mismatch", "no {} in {} bytes", Quoted(part), len(text.encode(errors="replace")))
     for pattern in request.expect_body_pattern or ():
-        if not _search(pattern, text, values):
+        if not await find_match(pattern, text, values, search):
             raise Mismatch(
                 "body_mismatch", "nothing like /{}/ in {} bytes", pattern, len(text.encode(errors="replace"))
             )
@@ -156,18 +180,18 @@ def _verify_text(request: HttpRequest, text: str, values: Values) -> None:
         if fill(part, values) in text:
             raise Mismatch("body_mismatch", "found {}, which must be absent", Quoted(part))
     for pattern in request.lacks_pattern:
-        if _search(pattern, text, values):
+        if await find_match(pattern, text, values, search):
             raise Mismatch("body_mismatch", "found a match of /{}/, which must be absent", pattern)
 
 
-def _verify_json(request: HttpRequest, document: object, values: Values) -> None:
+async def _verify_json(request: HttpRequest, document: object, values: Values, search: Search) -> None:
     for path, wanted in request.expect_json.items():
         actual = find(document, path)
         if not equal(actual, fill_value(wanted, values)):
             raise Mismatch("json_mismatch", "{} is {}, expected {}", path, Quoted(actual), Quoted(wanted))
     for text in request.require:
         condition = parse_condition(text)
-        if not condition.holds(document, values):
+        if not await condition.holds(document, values, partial(find_match, values=values, search=search)):
             actual = condition.actual(document)
             is_secret = actual and isinstance(actual, str) and SECRET_NAME.search(condition.path.rpartition(".")[2])
             shown = MASK if is_secret else Quoted(actual)

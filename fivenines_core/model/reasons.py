@@ -110,6 +110,11 @@ CHECK_REASONS = {
     "json_mismatch": _wrong("unexpected JSON", _CHECK_DATA, "expect (expect_json)"),
     "body_mismatch": _wrong("unexpected content", _CHECK_DATA, "expect (expect_body)"),
     "body_too_large": _wrong("response too large", _CHECK_DATA, "the URL: at most 1 MiB is read"),
+    "pattern_too_slow": _wrong(
+        "pattern took too long",
+        "check the response, then simplify the pattern",
+        "the pattern: avoid .* and nested repeats",
+    ),
     "url_mismatch": _wrong("unexpected final URL", "check its redirects", "expect_url"),
     "redirect_loop": Reason(_FAULT, "too many redirects", "check its redirects and its proxy's", "follow", True),
     "bad_redirect": Reason(_FAULT, "unusable redirect", "check its redirects and its proxy's", "the URL", True),

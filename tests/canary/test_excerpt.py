@@ -6,6 +6,7 @@ import json
 import pytest
 
 from canary.client.response import Response
+from canary.patterns.match import search_here
 from canary.web.expectations import Mismatch, verify_response
 from fivenines_core.wire import attributes
 from tests.canary.test_checks import check, run, site, talker
@@ -147,9 +148,9 @@ async def test_a_wrong_tcp_reply_is_quoted_without_the_password(hold):
         ({"expect_headers": {"set-cookie": "Secure"}}, "set-cookie: ***, expected /Secure/"),
     ],
 )
-def test_a_mismatch_quotes_no_secret(settings, detail):
+async def test_a_mismatch_quotes_no_secret(settings, detail):
     wanted = check(kind="http", url="http://shop.test/", **settings)
     response = Response(200, {"set-cookie": "sid=abcd"}, body=b'{"state": "bad key hunter2"}')
     with pytest.raises(Mismatch) as mismatch:
-        verify_response(wanted, wanted.url, response, {})
+        await verify_response(wanted, wanted.url, response, {}, search_here)
     assert mismatch.value.detail(["hunter2"]) == detail

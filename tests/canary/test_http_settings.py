@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from canary.patterns.match import search_here
 from canary.web.conditions import parse_condition
 from canary.web.cookies import MAX_COOKIES, CookieJar
 from canary.web.statuses import accepted_codes
@@ -110,8 +111,8 @@ FALSE = [
 ]  # fmt: skip
 
 
-def test_conditions():
-    assert [text for text in TRUE + FALSE if parse_condition(text).holds(DOCUMENT, {})] == TRUE
+async def test_conditions():
+    assert [text for text in TRUE + FALSE if await parse_condition(text).holds(DOCUMENT, {}, search_here)] == TRUE
 
 
 @pytest.mark.parametrize(

@@ -152,9 +152,12 @@ def dripping(start: bytes, piece: bytes):
 
 @pytest.mark.parametrize(("start", "piece"), [(CHUNKED, b"1\r\nx\r\n"), (STATUS + b"\r\n", b"x")])
 async def test_an_endless_body_ends_when_it_is_enough(start, piece):
+    async def is_enough(part):
+        return len(part.body) > 9
+
     with serving(dripping(start, piece)) as port:
         connection = await connect(asyncio.get_running_loop(), "127.0.0.1", port)
-        response = await connection.request(b"GET / HTTP/1.1\r\n\r\n", lambda part: len(part.body) > 9)
+        response = await connection.request(b"GET / HTTP/1.1\r\n\r\n", is_enough)
     assert response.body.startswith(b"x" * 10)
     assert not connection.usable
 

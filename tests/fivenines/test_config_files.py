@@ -10,6 +10,7 @@ from typer.testing import CliRunner
 
 from canary.client.response import Response
 from canary.kinds.http import HttpCheck
+from canary.patterns.match import search_here
 from canary.web.expectations import Mismatch, verify_response
 from canary.web.logins import secret_headers
 from cluster.api.certificates import ensure
@@ -116,12 +117,16 @@ def test_a_check_takes_its_login_from_files_and_follows_them(tmp_path: Path) -> 
         ("text/plain; charset=zlib", "für 5 €".encode() + b"\xff"),
     ],
 )
-def test_an_expected_text_is_found_in_the_pages_own_encoding(content_type: str, body: bytes) -> None:
+async def test_an_expected_text_is_found_in_the_pages_own_encoding(content_type: str, body: bytes) -> None:
     check = HttpCheck(kind="http", name="a", url="http://a/", expect_body=("für 5 €",))
-    verify_response(check, check.url, Response(200, {"content-type": content_type}, body=body), {})
+    await verify_response(check, check.url, Response(200, {"content-type": content_type}, body=body), {}, search_here)
     with pytest.raises(Mismatch):
-        verify_response(
-            check, check.url, Response(200, {"content-type": content_type}, body=body.replace(b"f", b"t")), {}
+        await verify_response(
+            check,
+            check.url,
+            Response(200, {"content-type": content_type}, body=body.replace(b"f", b"t")),
+            {},
+            search_here,
         )
 
 

@@ -9,6 +9,7 @@ from aiosmtpd.smtp import SMTP
 from hypothesis import given
 from hypothesis import strategies as st
 
+from canary.patterns.match import search_here
 from canary.protocols.dialogue import Dialogue, TalkStep
 from tests.canary.kinds.connecting import attempts, check_of, issue, over_tls, probe, reason, serving
 from tests.canary.kinds.examples import checks_in, example, quoted
@@ -82,7 +83,7 @@ def test_a_match_does_not_depend_on_how_the_reply_is_split(cuts):
     reply, dialogue, step = b"250\x2d1\r\n2501\r\n250 22\r\nrest", Dialogue(), TalkStep(expect=r"^250(?: (\d+))?$")
     for start, end in zip([0, *sorted(cuts)], [*sorted(cuts), len(reply)], strict=True):
         dialogue.unread += reply[start:end]
-        if dialogue.consume(step, has_ended=False):
+        if asyncio.run(dialogue.consume(step, search_here, has_ended=False)):
             break
     assert dialogue.message(TalkStep(send="{{1}}")) == b"22"
 

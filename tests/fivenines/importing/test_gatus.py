@@ -1,5 +1,6 @@
 """Importing Gatus: conditions, mistakes, wrappers, alerts, suites and external endpoints."""
 
+import asyncio
 import json
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import pytest
 import yaml
 
 from canary.client.trace import Trace
+from canary.patterns.match import search_here
 from canary.web.expectations import Mismatch, verify_response
 from fivenines.config import load
 from tests.fivenines.importing.importer import imported, reasons, run, services, statuses, written
@@ -36,7 +38,7 @@ def accepts(response):
     trace.status = response if isinstance(response, int) else 200
     trace.body = (response if isinstance(response, str) else json.dumps(response)).encode()
     try:
-        verify_response(check, check.url, trace, {})
+        asyncio.run(verify_response(check, check.url, trace, {}, search_here))
     except Mismatch:
         return False
     return True

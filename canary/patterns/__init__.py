@@ -1,0 +1,1 @@
+"""Search responses for the user's regular expressions without holding up other probes."""

@@ -1,0 +1,100 @@
+"""Search for a user's pattern: on the event loop if that is certain to be quick, or else in a helper process (shell).
+
+``re`` holds the interpreter's lock until it is done, so a thread would stall the loop too. There are three helpers,
+each started at first use, so that a quick search never waits behind slow ones: one gives each search a short try, one
+does that for patterns that were slow the last time, and one takes the searches for which the try was too short.
+"""
+
+import asyncio
+import contextlib
+import marshal
+import signal
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from time import monotonic
+from typing import AnyStr, NamedTuple
+
+from canary.patterns.cost import max_steps
+from canary.patterns.match import Match, PatternTooSlow, search_here
+from canary.patterns.pacing import TURN_STEPS, take_turn
+
+TRY_CPU_SECONDS = 0.025
+MAX_CPU_SECONDS = 1.0
+MIN_WAIT_SECONDS = 0.25
+"""The time for a slow pattern's search if the response came just before the deadline."""
+DEADLINE_MARGIN_SECONDS = 0.05
+"""A search is given up this long before the probe's deadline, so that the failure names the pattern."""
+_PROGRAM = (sys.executable, "-I", "-S", str(Path(__file__).with_name("helper.py")))
+
+
+class _Helper:
+    """A process that makes one search at a time, each within ``cpu_seconds``, and the thread that waits for it."""
+
+    def __init__(self, cpu_seconds: float) -> None:
+        self._cpu_seconds = cpu_seconds
+        self._thread = ThreadPoolExecutor(1, "search for patterns")
+        self._process: subprocess.Popen[bytes] | None = None
+
+    async def search(self, pattern: AnyStr, text: AnyStr) -> Match[AnyStr] | None:
+        """Return the match. Raises ``TimeoutError`` if the search used up its time."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, self._exchange, pattern, text)
+
+    def _exchange(self, pattern: AnyStr, text: AnyStr) -> Match[AnyStr] | None:
+        process = self._running_process()
+        assert process.stdin is not None
+        assert process.stdout is not None
+        with contextlib.suppress(EOFError, OSError):
+            marshal.dump((pattern, text), process.stdin)
+            process.stdin.flush()
+            found = marshal.load(process.stdout)  # noqa: S302 -- from our own helper
+            return None if found is None else Match(*found)
+        process.communicate()
+        if process.returncode == -signal.SIGPROF:
+            raise TimeoutError
+        raise RuntimeError(f"the process that searches for patterns ended with status {process.returncode}")
+
+    def _running_process(self) -> subprocess.Popen[bytes]:
+        if self._process is None or self._process.poll() is not None:
+            argv, pipe = (*_PROGRAM, str(self._cpu_seconds)), subprocess.PIPE
+            try:
+                self._process = subprocess.Popen(  # noqa: S603
+                    argv, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, process_group=0
+                )
+            except OSError as error:  # a probe would take an OSError for a failure of the service
+                raise RuntimeError(f"cannot start the process that searches for patterns: {error}") from error
+        return self._process
+
+
+_FIRST_TRY, _REPEATED_TRY, _LONG_SEARCH = _Helper(TRY_CPU_SECONDS), _Helper(TRY_CPU_SECONDS), _Helper(MAX_CPU_SECONDS)
+_slow_patterns: dict[str, str | bytes] = {}
+"""By the name of a check, the pattern for which its last try was too short."""
+
+
+class BoundedSearch(NamedTuple):
+    """The :class:`~canary.patterns.match.Search` of one probe of ``check``, with the probe's monotonic ``deadline``."""
+
+    check: str
+    deadline: float
+
+    async def __call__(self, pattern: AnyStr, text: AnyStr, /) -> Match[AnyStr] | None:
+        """Return the first match. Raises :class:`PatternTooSlow`."""
+        if (steps := max_steps(pattern, text)) <= TURN_STEPS:
+            await take_turn(steps)
+            return await search_here(pattern, text)
+        was_slow = _slow_patterns.get(self.check) == pattern
+        if not was_slow:
+            with contextlib.suppress(TimeoutError):
+                return await _FIRST_TRY.search(pattern, text)
+            _slow_patterns[self.check] = pattern
+        try:
+            async with asyncio.timeout(max(self.deadline - DEADLINE_MARGIN_SECONDS - monotonic(), MIN_WAIT_SECONDS)):
+                if was_slow:
+                    with contextlib.suppress(TimeoutError):
+                        match = await _REPEATED_TRY.search(pattern, text)
+                        _slow_patterns.pop(self.check, None)
+                        return match
+                return await _LONG_SEARCH.search(pattern, text)
+        except TimeoutError:
+            raise PatternTooSlow(pattern, text) from None
