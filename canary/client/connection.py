@@ -33,6 +33,7 @@ class HttpConnection(asyncio.Protocol):
     """One TCP or TLS connection. ``usable`` is True if another request may be sent."""
 
     __slots__ = (
+        "_backlog",
         "_callback",
         "_is_enough",
         "_loop",
@@ -53,6 +54,8 @@ class HttpConnection(asyncio.Protocol):
         self._callback: ResponseCallback | None = None
         self._is_enough: IsEnough | None = None
         self._poll: asyncio.TimerHandle | asyncio.Task[None] | None = None
+        self._backlog: bytes | None = None
+        """What has arrived since the parser fell behind. None while it keeps up."""
         self.usable = False
         self.chain: Chain = ()
         """The certificates of a check's connection."""
@@ -139,6 +142,9 @@ class HttpConnection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Parse response bytes. Unsolicited bytes abort the connection."""
+        if self._backlog is not None:
+            self._backlog += data
+            return
         parser = self._parser
         if self._callback is None or parser is None:
             self.abort()
@@ -153,7 +159,13 @@ class HttpConnection(asyncio.Protocol):
             self.usable = parser.keep_alive and self._transport is not None
             self._parser = None  # an idle connection holds no body
             self._deliver(response)
-        elif self._is_enough is not None and self._poll is None:
+            return
+        if parser.is_behind:
+            self._backlog = b""
+            self._loop.call_soon(self._catch_up)
+            if self._transport is not None:
+                self._transport.pause_reading()
+        if self._is_enough is not None and self._poll is None:
             self._poll = self._loop.call_later(OPEN_BODY_POLL_SECONDS, self._start_polling, parser, self._is_enough)
 
     def eof_received(self) -> None:
@@ -166,10 +178,19 @@ class HttpConnection(asyncio.Protocol):
         self._transport = None
         if self._callback is None or self._parser is None:
             return
+        if self._backlog is not None:
+            self._loop.call_soon(self.connection_lost, exc)
+            return
         try:
             self._deliver(exc or self._parser.finish() or ConnectionLost("closed by the peer"))
         except MalformedHttp as error:
             self._deliver(error)
+
+    def _catch_up(self) -> None:
+        data, self._backlog = self._backlog or b"", None
+        if self._transport is not None:
+            self._transport.resume_reading()
+        self.data_received(data)
 
     def _start_polling(self, parser: ResponseParser, is_enough: IsEnough) -> None:
         self._poll = self._loop.create_task(self._evaluate_open_body(parser, is_enough))

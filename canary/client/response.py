@@ -13,6 +13,8 @@ MAX_BODY_BYTES = 1024 * 1024
 MAX_HEADER_BYTES = 300 * 1024
 """curl's limit. Informational responses and trailers count towards it."""
 MAX_CHUNK_LINE_BYTES = 16 * 1024
+CHUNK_LINES_PER_FEED = 1000
+"""About a millisecond of work. A large body in tiny chunks takes seconds."""
 
 _HEAD_END = re.compile(rb"\n\r?\n")
 _STATUS_LINE = re.compile(r"HTTP/(\d(?:\.\d)?)[ \t]+([1-9]\d\d)(?!\d)", re.IGNORECASE)
@@ -68,6 +70,11 @@ class ResponseParser:
     def has_begun(self) -> bool:
         """True if any part of a response has arrived."""
         return bool(self._header_bytes or self._pending)
+
+    @property
+    def is_behind(self) -> bool:
+        """True if data is left to decode, so that :meth:`feed` must be called again even if no more arrives."""
+        return self._chunks is not None and self._chunks.is_behind
 
     def feed(self, data: bytes) -> Response | None:
         """Return the response once it is complete, or its body is too large. Raises :class:`MalformedHttp`."""
@@ -189,6 +196,7 @@ class _ChunkDecoder:
     """Decodes a chunked body (RFC 9112, section 7.1), and drops its trailers."""
 
     def __init__(self) -> None:
+        self.is_behind = False
         self._line = b""
         self._remaining = 0
         self._after_chunk = False
@@ -196,8 +204,8 @@ class _ChunkDecoder:
 
     def decode(self, data: bytes, body: bytearray) -> int | None:
         """Append the content of ``data`` to ``body``. At the body's end, return the number of bytes left over."""
-        data, position = self._line + data, 0
-        while True:
+        data, position, self.is_behind = self._line + data, 0, False
+        for _ in range(CHUNK_LINES_PER_FEED):
             if self._remaining:
                 piece = data[position : position + self._remaining]
                 body += piece
@@ -208,8 +216,10 @@ class _ChunkDecoder:
             if self._is_last_line(data[position:end]):
                 return len(data) - end - 1
             position = end + 1
+        else:
+            self.is_behind = True
         self._line = data[position:]
-        if len(self._line) > MAX_CHUNK_LINE_BYTES:
+        if len(self._line) > MAX_CHUNK_LINE_BYTES and not self.is_behind:
             raise MalformedHttp("invalid chunk size")
         return None
 

@@ -41,6 +41,14 @@ class TlsLayer(asyncio.Protocol):
         else:
             self._flush()
 
+    def pause_reading(self) -> None:
+        """Stop reading. What was read already is still passed on."""
+        self._plain.pause_reading()
+
+    def resume_reading(self) -> None:
+        """Read again."""
+        self._plain.resume_reading()
+
     def abort(self) -> None:
         """Close at once."""
         self._plain.abort()

@@ -26,10 +26,15 @@ def _turn_of(_loop: asyncio.AbstractEventLoop) -> _Turn:
 
 async def take_turn(steps: float) -> None:
     """Return when the caller may do that much work, which is at once unless this iteration has had its share."""
+    while _turn_of(asyncio.get_running_loop()).steps >= TURN_STEPS:
+        await asyncio.sleep(0)
+    count_steps(steps)
+
+
+def count_steps(steps: float) -> None:
+    """Add work to the current turn."""
     loop = asyncio.get_running_loop()
     turn = _turn_of(loop)
-    while turn.steps >= TURN_STEPS:
-        await asyncio.sleep(0)
     turn.steps += steps
     if turn.steps >= TURN_STEPS:
         loop.call_soon(turn.end)

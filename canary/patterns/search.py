@@ -26,7 +26,7 @@ MIN_WAIT_SECONDS = 0.25
 """The time for a slow pattern's search if the response came just before the deadline."""
 DEADLINE_MARGIN_SECONDS = 0.05
 """A search is given up this long before the probe's deadline, so that the failure names the pattern."""
-_PROGRAM = (sys.executable, "-I", "-S", str(Path(__file__).with_name("helper.py")))
+_PROGRAM = (sys.executable, "-I", "-S", str(Path(__file__).with_name("child.py")))
 
 
 class _Helper:

@@ -95,7 +95,9 @@ def _compare(actual: object, comparison: str, wanted: object) -> bool | None:
         case "==":
             return equal(actual, wanted)
         case "in":
-            return any(equal(actual, item) for item in wanted) if isinstance(wanted, list) else None
+            if not isinstance(wanted, list):
+                return None
+            return any(equal(actual, item) for item in wanted if item == actual)  # == is far quicker, but less strict
         case "contains" if isinstance(actual, str):
             return as_text(wanted) in actual
         case "contains":

@@ -4,11 +4,15 @@ Canaries request ``identity``, but some servers store their pages compressed and
 """
 
 import codecs
-import gzip
 import re
 import zlib
 from contextlib import suppress
-from io import BytesIO
+
+MAX_GZIP_MEMBERS = 10_000
+_PIECE_BYTES = 8192
+_NO_PADDING = re.compile(rb"[^\0]")
+_HOST_NAME_CODECS = ("punycode", "idna")
+"""Python knows them as charsets, but they take quadratic time."""
 
 
 def decompress(body: bytes, coding: str, max_bytes: int) -> bytes:
@@ -21,11 +25,29 @@ def decompress(body: bytes, coding: str, max_bytes: int) -> bytes:
             return body
         case "gzip" | "x-gzip":
             try:
-                return gzip.GzipFile(fileobj=BytesIO(body)).read(max_bytes + 1)
-            except (OSError, EOFError, zlib.error) as error:
+                return _gunzip(body, max_bytes + 1)
+            except zlib.error as error:
                 raise ValueError(f"not gzip, as its Content-Encoding says: {error}") from error
         case other:
             raise ValueError(f"Content-Encoding {other}, which was not asked for")
+
+
+def _gunzip(body: bytes, limit: int) -> bytes:
+    """Unpack up to ``limit`` bytes. The gzip module would read padding and file names slowly, a byte at a time."""
+    content, position = bytearray(), 0
+    for _ in range(MAX_GZIP_MEMBERS):
+        if position == len(body):
+            return bytes(content)
+        member = zlib.decompressobj(wbits=31)
+        while not member.eof:
+            if not (piece := body[position : position + _PIECE_BYTES]):
+                raise zlib.error("it ends early")
+            content += member.decompress(piece, limit - len(content))
+            if len(content) == limit:
+                return bytes(content)
+            position += len(piece) - len(member.unused_data)
+        position = following.start() if (following := _NO_PADDING.search(body, position)) else len(body)
+    raise zlib.error("too many members")
 
 
 def decode_body(body: bytes, content_type: str) -> str:
@@ -44,5 +66,6 @@ def decode_body(body: bytes, content_type: str) -> str:
         with suppress(UnicodeDecodeError):
             return body.decode("utf-8-sig")
     with suppress(LookupError, ValueError):
-        return body.decode("cp1252" if charset in ("iso-8859-1", "latin1") else charset, "replace")
+        if codecs.lookup(charset).name not in _HOST_NAME_CODECS:
+            return body.decode("cp1252" if charset in ("iso-8859-1", "latin1") else charset, "replace")
     return body.decode("utf-8", "replace")

@@ -1,7 +1,7 @@
 """Send the HTTP request of a check or a step, follow its redirects, and evaluate the response (shell)."""
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import cache, partial
 from time import monotonic, time
 
@@ -16,7 +16,7 @@ from canary.client.tls import HTTP_ALPN
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
 from canary.config.names import format_address, host_and_port, is_address
-from canary.patterns.pacing import take_turn
+from canary.patterns.pacing import count_steps, take_turn
 from canary.patterns.search import BoundedSearch
 from canary.web.excerpt import quote_url, response_excerpt
 from canary.web.expectations import Mismatch, is_enough, verify_response
@@ -128,6 +128,7 @@ class Requester:
         if mismatch.reason == "unexpected_status" and (refusal := refusal_in_response(trace.status or 0, trace.body)):
             trace.verdict = failed("client_certificate_refused", Phase.TLS, refusal)
         if self._request.excerpt:
+            count_steps(min(len(trace.body), MAX_CHARS) * QUOTING_STEPS_PER_BYTE)
             excerpt = response_excerpt(trace.headers, trace.body, secrets)
             trace.attributes = fitting((trace.attributes or {}) | excerpt) or None
 
@@ -139,21 +140,20 @@ class Requester:
         """Do nothing: connections belong to the host's pool."""
 
     async def _verify(self, url: str, trace: Trace, values: Values, deadline: float) -> None:
-        """Evaluate the response when it is its turn. Raises ``Mismatch``, after a turn for quoting the response."""
-        if self._request.needs_body:
-            await _take_turn_for(trace)
-        try:
-            await verify_response(self._request, url, trace, values, BoundedSearch(self._name, deadline))
-        except Mismatch:
-            await take_turn(min(len(trace.body), MAX_CHARS) * QUOTING_STEPS_PER_BYTE)
-            raise
+        """Evaluate the response when it is its turn. Raises ``Mismatch``."""
+        await self._take_turn(trace)
+        await verify_response(self._request, url, trace, values, BoundedSearch(self._name, deadline))
+
+    def _take_turn(self, response: Response | Trace) -> Awaitable[None]:
+        size = MAX_BODY_BYTES if "content-encoding" in response.headers else len(response.body)
+        return take_turn(size * READING_STEPS_PER_BYTE if self._request.needs_body else 0)
 
     def _enough_by(self, deadline: float, values: Values) -> IsEnough:
         """Return the test for a body that may never end. It is called only when more of the body has arrived."""
         halfway = (monotonic() + deadline) / 2
 
         async def evaluate(response: Response) -> bool:
-            await _take_turn_for(response)
+            await self._take_turn(response)
             search = BoundedSearch(self._name, deadline)
             return await is_enough(self._request, values, response, search, is_late=monotonic() > halfway)
 
@@ -276,11 +276,6 @@ class Requester:
         settings = self._request if is_home else self._request.model_copy(update={"server_name": None})
         attempt = AttemptRequest(endpoint, Connection.FRESH, turn, message.encode, deadline, settings=settings)
         return await self._tools.http.attempt(attempt)
-
-
-async def _take_turn_for(response: Response | Trace) -> None:
-    size = MAX_BODY_BYTES if "content-encoding" in response.headers else len(response.body)
-    await take_turn(size * READING_STEPS_PER_BYTE)
 
 
 def keep_earliest_expiry(trace: Trace, other: Trace) -> None:

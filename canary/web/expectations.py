@@ -1,7 +1,8 @@
 """Compare an HTTP response with its configured expectations (pure)."""
 
+import gc
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -49,8 +50,20 @@ class Quoted(NamedTuple):
 
     def masked(self, secrets: Sequence[str]) -> str:
         """Return the start of the value, without secrets."""
-        text = without_secrets(repr(self.value)[:_MAX_MASKED_CHARS], secrets, anywhere=True)
+        start = _trimmed(self.value, iter(range(_MAX_MASKED_CHARS // 2)))
+        text = without_secrets(repr(start)[:_MAX_MASKED_CHARS], secrets, anywhere=True)
         return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
+
+
+def _trimmed(value: object, allowance: Iterator[int], depth: int = _MAX_SHOWN_CHARS) -> object:
+    """Return the start of a JSON value, with one item for each of ``allowance``. The whole would be slow to print."""
+    if isinstance(value, list):
+        return [_trimmed(item, allowance, depth - 1) for item, _ in zip(value, allowance, strict=False) if depth]
+    if isinstance(value, dict):
+        return {
+            key: _trimmed(value[key], allowance, depth - 1) for key, _ in zip(value, allowance, strict=False) if depth
+        }
+    return value
 
 
 async def verify_response(
@@ -128,10 +141,15 @@ def body_text(headers: Mapping[str, str], body: bytes, max_bytes: int) -> str:
 
 def json_document(text: str) -> object:
     """Parse a body. Raises :class:`Mismatch` if it is not JSON."""
+    was_collecting = gc.isenabled()
+    gc.disable()  # or many small lists would start several collections of the whole heap
     try:
         return msgspec.json.decode(text)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         raise Mismatch("json_mismatch", "not JSON: {}", error) from error
+    finally:
+        if was_collecting:
+            gc.enable()
 
 
 async def find_match(pattern: str, text: str, values: Values, search: Search) -> Match[str] | None:

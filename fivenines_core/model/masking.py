@@ -21,7 +21,7 @@ MIN_EMBEDDED_CHARS = 4
 SECRET_NAME = re.compile(r"(?i)key|token|secret|pass|pwd|auth|sig|cookie|session|credential")
 """Matches part of the name of a header, parameter or field whose value is secret."""
 
-_LONG_WORD = re.compile(r"[!#-~]{500,}")
+_LONG_WORD = re.compile(r"(?<![!#-~])[!#-~]{500,}")
 """Such a string is unreadable, and slow to search."""
 _LOGIN = re.compile(
     r"""
@@ -31,7 +31,7 @@ _LOGIN = re.compile(
     """,
     re.VERBOSE,
 )
-_QUERY = re.compile(r"""(://[^\s'"?]*\?)[^\s'"]+|([?#])[\w-]+=[^\s'"]+""")
+_QUERY = re.compile(r"""(://(?:(?!://)[^\s'"?])*\?)[^\s'"]+|([?#])[\w-]+=[^\s'"]+""")
 _URL_PATH = re.compile(r"://[^\s/'\"]*(/[^\s\"]*)")
 _ASSIGNED = re.compile(
     r"""(?ix) (?:passw(?:or)?d|pwd|secret|token|api[_-]?key|authorization|cookie)
@@ -72,7 +72,8 @@ def without_secrets(text: str, secrets: Iterable[str] = (), *, anywhere: bool = 
     text = _LONG_WORD.sub("…", text)
     spans = [*_secret_spans(text, secrets), *_registered_spans(text)]
     spans += _foreign_spans(text) if anywhere else _path_spans(text)
-    return _QUERY.sub(r"\1\2…", _LOGIN.sub("…@", _mask(text, spans)))
+    text = _mask(text, spans)
+    return _QUERY.sub(r"\1\2…", _LOGIN.sub("…@", text) if "@" in text else text)
 
 
 def path_tokens(path: str) -> list[str]:
@@ -96,8 +97,10 @@ def _foreign_spans(text: str) -> Iterator[Span]:
 
 
 def _secret_spans(text: str, secrets: Iterable[str]) -> Iterator[Span]:
+    folded = text.casefold()
     for value in {spelling for secret in secrets for spelling in _spellings(secret)} - {""}:
-        yield from (match.span(1) for match in _pattern(value).finditer(text))
+        if value.casefold() in folded:  # compiling a pattern is slow
+            yield from (match.span(1) for match in _pattern(value).finditer(text))
 
 
 def _registered_spans(text: str) -> Iterator[Span]:

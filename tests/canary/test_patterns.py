@@ -4,15 +4,18 @@ import asyncio
 import re
 from time import monotonic, thread_time
 
+import dns.rrset
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from canary.client.probe import Probe
 from canary.patterns import search
 from canary.patterns.cost import max_steps
 from canary.patterns.match import PatternTooSlow, search_here
 from canary.patterns.pacing import TURN_STEPS, take_turn
 from canary.patterns.search import BoundedSearch
+from canary.protocols.dns_records import RecordPatterns
 from tests.canary.kinds.connecting import attempts, check_of, serving
 from tests.canary.web_server import probe, server
 
@@ -131,6 +134,15 @@ async def test_a_slow_pattern_fails_a_check_whose_reply_never_ends(scheme, writt
     with serving(reply) as port:
         (trace,) = await attempts(check_of(f"{scheme}://127.0.0.1:{port}", **written))
     assert trace.verdict.reason == "pattern_too_slow"
+
+
+async def test_a_slow_pattern_fails_a_check_of_a_database_or_of_dns():
+    database = check_of("redis://127.0.0.1", command="GET a", expect_pattern=ENDLESS)
+    with pytest.raises(PatternTooSlow):
+        await database.verify_result(TEXT, Probe(None, 0, monotonic() + 60))
+    records = [dns.rrset.from_text("a.", 1, "IN", "TXT", TEXT)]
+    with pytest.raises(PatternTooSlow):
+        await RecordPatterns(none=ENDLESS).problem(records, BoundedSearch("it", monotonic() + 60))
 
 
 @pytest.mark.slow

@@ -127,8 +127,12 @@ def test_a_connection_is_reused_only_after_a_response_that_ends_cleanly(wire, he
     ],
 )
 def test_endless_headers_are_refused(start, repeated):
+    def feed_all(parser, data):
+        while parser.feed(data) is None and parser.is_behind:
+            data = b""
+
     with pytest.raises(MalformedHttp):
-        ResponseParser(False).feed(start + repeated * (2 * MAX_HEADER_BYTES // len(repeated)))
+        feed_all(ResponseParser(False), start + repeated * (2 * MAX_HEADER_BYTES // len(repeated)))
 
 
 @pytest.mark.parametrize(
