@@ -14,7 +14,6 @@ from canary.config.checks import AddressedCheck
 from canary.kinds.kind import Kind
 from canary.web.exchange import Requester, keep_earliest_expiry, prepare_request
 from canary.web.expectations import Mismatch
-from canary.web.keep import extract
 from canary.web.request import ClientSettings
 from canary.web.session import Session
 from canary.web.statuses import accepted_codes
@@ -184,8 +183,7 @@ class _Journey:
         cookies, mismatches = dict(session.cookies.pairs()), []
         for name, source in settings.keep.items():
             try:
-                value = extract(name, source, trace.headers, trace.body, cookies, max_bytes=settings.max_body_bytes)
-                session.keep(name, value)
+                session.keep(name, await step.requester.extract(name, source, trace, cookies, deadline))
             except Mismatch as mismatch:
                 mismatches.append(mismatch)
         if mismatches and trace.verdict is None:

@@ -20,6 +20,7 @@ from canary.patterns.pacing import count_steps, take_turn
 from canary.patterns.search import BoundedSearch
 from canary.web.excerpt import quote_url, response_excerpt
 from canary.web.expectations import Mismatch, is_enough, verify_response
+from canary.web.keep import Source, extract
 from canary.web.logins import login_secrets, secret_headers
 from canary.web.message import Message, build_message
 from canary.web.oauth2 import TokenCache
@@ -121,6 +122,14 @@ class Requester:
             self.record(trace, mismatch, session.secrets())
         return trace
 
+    async def extract(
+        self, name: str, source: Source, trace: Trace, cookies: dict[str, str], deadline: float
+    ) -> object:
+        """Return the value to keep as ``name``. Raises ``Mismatch`` if the response has none."""
+        await self._take_turn(trace, reads_body=source.reads_body)
+        limit, search = self._request.max_body_bytes, BoundedSearch(self._name, deadline)
+        return await extract(name, source, trace.headers, trace.body, cookies, max_bytes=limit, search=search)
+
     def record(self, trace: Trace, mismatch: Mismatch, secrets: Sequence[str]) -> None:
         """Record in the trace that the response was wrong, with an excerpt of it."""
         phase = Phase.HTTP if mismatch.reason in _HTTP_PHASE_REASONS else Phase.SEMANTIC
@@ -141,19 +150,20 @@ class Requester:
 
     async def _verify(self, url: str, trace: Trace, values: Values, deadline: float) -> None:
         """Evaluate the response when it is its turn. Raises ``Mismatch``."""
-        await self._take_turn(trace)
+        await self._take_turn(trace, reads_body=self._request.needs_body)
         await verify_response(self._request, url, trace, values, BoundedSearch(self._name, deadline))
 
-    def _take_turn(self, response: Response | Trace) -> Awaitable[None]:
+    @staticmethod
+    def _take_turn(response: Response | Trace, *, reads_body: bool) -> Awaitable[None]:
         size = MAX_BODY_BYTES if "content-encoding" in response.headers else len(response.body)
-        return take_turn(size * READING_STEPS_PER_BYTE if self._request.needs_body else 0)
+        return take_turn(size * READING_STEPS_PER_BYTE if reads_body else 0)
 
     def _enough_by(self, deadline: float, values: Values) -> IsEnough:
         """Return the test for a body that may never end. It is called only when more of the body has arrived."""
         halfway = (monotonic() + deadline) / 2
 
         async def evaluate(response: Response) -> bool:
-            await self._take_turn(response)
+            await self._take_turn(response, reads_body=self._request.needs_body)
             search = BoundedSearch(self._name, deadline)
             return await is_enough(self._request, values, response, search, is_late=monotonic() > halfway)
 

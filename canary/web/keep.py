@@ -10,7 +10,9 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_valida
 
 from canary.config.checks import HeaderName, JsonPath, Line, Pattern
 from canary.config.json_path import MISSING, find
-from canary.web.expectations import Mismatch, body_text, json_document
+from canary.patterns.match import Match, Search
+from canary.web.expectations import Mismatch, body_text, find_match, json_document
+from canary.web.templates import NO_VALUES
 
 MAX_VALUE_CHARS = 16 * 1024
 
@@ -58,8 +60,15 @@ def _expand_source(value: Any) -> Any:
 KeptSource = Annotated[Source, BeforeValidator(_expand_source, json_schema_input_type=str | Source)]
 
 
-def extract(
-    name: str, source: Source, headers: Mapping[str, str], body: bytes, cookies: Mapping[str, str], *, max_bytes: int
+async def extract(
+    name: str,
+    source: Source,
+    headers: Mapping[str, str],
+    body: bytes,
+    cookies: Mapping[str, str],
+    *,
+    max_bytes: int,
+    search: Search,
 ) -> object:
     """Return the value to keep as ``name``. Raises ``Mismatch`` if the response has none.
 
@@ -76,7 +85,8 @@ def extract(
         value = find(json_document(str(value)), source.path)
     if source.pattern:
         is_markup = source.reads_body and re.search("html|xml", headers.get("content-type", "")) is not None
-        value = _first_group(source.pattern, value if isinstance(value, str) else "", is_markup=is_markup)
+        match = await find_match(source.pattern, value if isinstance(value, str) else "", NO_VALUES, search)
+        value = _first_group(match, is_markup=is_markup) if match else ""
     if value is MISSING or value in (None, ""):
         raise Mismatch("value_missing", "{} should come from {}, which is missing or empty", name, source.description)
     if len(str(value)) > MAX_VALUE_CHARS:
@@ -84,9 +94,7 @@ def extract(
     return value
 
 
-def _first_group(pattern: str, text: str, *, is_markup: bool) -> str:
+def _first_group(match: Match[str], *, is_markup: bool) -> str:
     """Return the first group that matched, or the whole match. In HTML, ``&amp;`` is read as a browser would."""
-    if not (match := re.search(pattern, text)):
-        return ""
-    value = next((group for group in match.groups() if group is not None), "" if match.groups() else match[0])
+    value = next((group for group in match.groups if group is not None), "" if match.groups else match.whole)
     return _CHARACTER_REFERENCE.sub(lambda reference: html.unescape(reference[0]), value) if is_markup else value

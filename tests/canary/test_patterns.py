@@ -136,6 +136,12 @@ async def test_a_slow_pattern_fails_a_check_whose_reply_never_ends(scheme, writt
     assert trace.verdict.reason == "pattern_too_slow"
 
 
+async def test_a_slow_pattern_of_keep_fails_a_journey():
+    async with server({"/": {"text": TEXT}}) as served:
+        reason, _ = await probe(name="it", steps=[{"get": served.url, "keep": {"id": {"pattern": ENDLESS}}}])
+    assert reason == "pattern_too_slow"
+
+
 async def test_a_slow_pattern_fails_a_check_of_a_database_or_of_dns():
     database = check_of("redis://127.0.0.1", command="GET a", expect_pattern=ENDLESS)
     with pytest.raises(PatternTooSlow):
