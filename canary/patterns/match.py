@@ -25,9 +25,9 @@ class Search(Protocol):
 class PatternTooSlow(AttemptFailed):
     """A search was given up."""
 
-    def __init__(self, pattern: str | bytes, text: str | bytes) -> None:
+    def __init__(self, pattern: str | bytes, text: str | bytes, reason: str = "pattern_too_slow") -> None:
         written = pattern if isinstance(pattern, str) else pattern.decode()
-        super().__init__("pattern_too_slow", without_secrets(f"/{written}/ on {len(text)} characters"))
+        super().__init__(reason, without_secrets(f"/{written}/ on {len(text)} characters"))
 
 
 async def search_here(pattern: AnyStr, text: AnyStr, /) -> Match[AnyStr] | None:

@@ -8,10 +8,14 @@ does that for patterns that were slow the last time, and one takes the searches 
 import asyncio
 import contextlib
 import marshal
+import math
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import AnyStr, NamedTuple
@@ -19,6 +23,7 @@ from typing import AnyStr, NamedTuple
 from canary.patterns.cost import max_steps
 from canary.patterns.match import Match, PatternTooSlow, search_here
 from canary.patterns.pacing import TURN_STEPS, take_turn
+from fivenines_core.wire.own_faults import PATTERN_NOT_SEARCHED
 
 TRY_CPU_SECONDS = 0.025
 MAX_CPU_SECONDS = 1.0
@@ -29,6 +34,33 @@ DEADLINE_MARGIN_SECONDS = 0.05
 _PROGRAM = (sys.executable, "-I", "-S", str(Path(__file__).with_name("child.py")))
 
 
+@dataclass(slots=True)
+class _SlowPattern:
+    """A pattern for which a check's last try was too short. Its latest long search took ``seconds``."""
+
+    pattern: str | bytes
+    seconds: float = 0.0
+    running_since: float | None = None
+
+    def needs(self, now: float) -> float:
+        """Return the time that a search is known to need."""
+        since = self.running_since
+        return max(self.seconds, 0.0 if since is None else now - since)
+
+    def timed(self, search: Callable[[], Match[AnyStr] | None]) -> Match[AnyStr] | None:
+        """Make a long search, and record its time even if no probe waits for it any more."""
+        began = self.running_since = monotonic()
+        try:
+            match = search()
+        except TimeoutError:
+            self.seconds = math.inf
+            raise
+        finally:
+            self.running_since = None
+        self.seconds = monotonic() - began
+        return match
+
+
 class _Helper:
     """A process that makes one search at a time, each within ``cpu_seconds``, and the thread that waits for it."""
 
@@ -37,9 +69,12 @@ class _Helper:
         self._thread = ThreadPoolExecutor(1, "search for patterns")
         self._process: subprocess.Popen[bytes] | None = None
 
-    async def search(self, pattern: AnyStr, text: AnyStr) -> Match[AnyStr] | None:
+    async def search(self, pattern: AnyStr, text: AnyStr, slow: _SlowPattern | None = None) -> Match[AnyStr] | None:
         """Return the match. Raises ``TimeoutError`` if the search used up its time."""
-        return await asyncio.get_running_loop().run_in_executor(self._thread, self._exchange, pattern, text)
+        work = partial(self._exchange, pattern, text)
+        return await asyncio.get_running_loop().run_in_executor(
+            self._thread, partial(slow.timed, work) if slow else work
+        )
 
     def _exchange(self, pattern: AnyStr, text: AnyStr) -> Match[AnyStr] | None:
         process = self._running_process()
@@ -68,8 +103,8 @@ class _Helper:
 
 
 _FIRST_TRY, _REPEATED_TRY, _LONG_SEARCH = _Helper(TRY_CPU_SECONDS), _Helper(TRY_CPU_SECONDS), _Helper(MAX_CPU_SECONDS)
-_slow_patterns: dict[str, str | bytes] = {}
-"""By the name of a check, the pattern for which its last try was too short."""
+_slow_patterns: dict[str, _SlowPattern] = {}
+"""By the name of a check."""
 
 
 class BoundedSearch(NamedTuple):
@@ -83,18 +118,22 @@ class BoundedSearch(NamedTuple):
         if (steps := max_steps(pattern, text)) <= TURN_STEPS:
             await take_turn(steps)
             return await search_here(pattern, text)
-        was_slow = _slow_patterns.get(self.check) == pattern
-        if not was_slow:
+        slow = _slow_patterns.get(self.check)
+        was_slow = slow is not None and slow.pattern == pattern
+        if slow is None or not was_slow:
             with contextlib.suppress(TimeoutError):
                 return await _FIRST_TRY.search(pattern, text)
-            _slow_patterns[self.check] = pattern
+            slow = _slow_patterns[self.check] = _SlowPattern(pattern)
+        seconds = max(self.deadline - DEADLINE_MARGIN_SECONDS - monotonic(), MIN_WAIT_SECONDS)
         try:
-            async with asyncio.timeout(max(self.deadline - DEADLINE_MARGIN_SECONDS - monotonic(), MIN_WAIT_SECONDS)):
+            async with asyncio.timeout(seconds):
                 if was_slow:
                     with contextlib.suppress(TimeoutError):
                         match = await _REPEATED_TRY.search(pattern, text)
                         _slow_patterns.pop(self.check, None)
                         return match
-                return await _LONG_SEARCH.search(pattern, text)
+                return await _LONG_SEARCH.search(pattern, text, slow)
         except TimeoutError:
+            if slow.needs(monotonic()) < seconds / 2:  # it has mostly waited for the searches of other checks
+                raise PatternTooSlow(pattern, text, PATTERN_NOT_SEARCHED) from None
             raise PatternTooSlow(pattern, text) from None

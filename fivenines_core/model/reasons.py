@@ -115,6 +115,7 @@ CHECK_REASONS = {
         "check the response, then simplify the pattern",
         "the pattern: avoid .* and nested repeats",
     ),
+    "pattern_not_searched": Reason(_FAULT, "no time for the pattern", "simplify the slow patterns of other checks"),
     "url_mismatch": _wrong("unexpected final URL", "check its redirects", "expect_url"),
     "redirect_loop": Reason(_FAULT, "too many redirects", "check its redirects and its proxy's", "follow", True),
     "bad_redirect": Reason(_FAULT, "unusable redirect", "check its redirects and its proxy's", "the URL", True),

@@ -6,6 +6,7 @@ The service may be healthy, so such probes count as unobserved (neither good nor
 from types import MappingProxyType
 
 NO_NETWORK, OUT_OF_FILES, CANARY_FAULT = "no_network", "out_of_files", "canary_fault"
+PATTERN_NOT_SEARCHED = "pattern_not_searched"
 HOST_FAULTS = frozenset({NO_NETWORK, OUT_OF_FILES})
 """The faults of the canary's machine, which no response of the target can disprove."""
 
@@ -18,6 +19,7 @@ OWN_FAULTS = MappingProxyType(
         "ping_not_permitted": "the canary may not ping: add its group to the sysctl net.ipv4.ping_group_range",
         "command_not_started": "the check's command is missing or not executable: `fivenines config check` says why",
         "write_not_permitted": "the check's database user may not write: grant that, or remove `write`",
+        PATTERN_NOT_SEARCHED: "slow patterns of other checks leave no time for this check's: simplify them",
         "key_missing": "the canary has no key",
         "key_expired": "the canary's key has expired",
         "key_refused": "the canary's key is unknown, or its secret is wrong",

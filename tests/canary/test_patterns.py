@@ -2,7 +2,9 @@
 
 import asyncio
 import re
+import threading
 from time import monotonic, thread_time
+from types import SimpleNamespace
 
 import dns.rrset
 import pytest
@@ -145,7 +147,7 @@ async def test_a_slow_pattern_of_keep_fails_a_journey():
 async def test_a_slow_pattern_fails_a_check_of_a_database_or_of_dns():
     database = check_of("redis://127.0.0.1", command="GET a", expect_pattern=ENDLESS)
     with pytest.raises(PatternTooSlow):
-        await database.verify_result(TEXT, Probe(None, 0, monotonic() + 60))
+        await database.verify_result(TEXT, Probe(SimpleNamespace(stood_still=float), 0, monotonic() + 60))
     records = [dns.rrset.from_text("a.", 1, "IN", "TXT", TEXT)]
     with pytest.raises(PatternTooSlow):
         await RecordPatterns(none=ENDLESS).problem(records, BoundedSearch("it", monotonic() + 60))
@@ -167,6 +169,22 @@ async def test_a_search_is_given_up_at_the_deadline(monkeypatch):
     monkeypatch.setattr(search, "MIN_WAIT_SECONDS", 0)
     with pytest.raises(PatternTooSlow):
         await BoundedSearch("it", monotonic())(".*Welcome.*", "x" * 50_000)
+
+
+async def test_a_search_that_only_waited_for_others_is_no_failure(monkeypatch):
+    monkeypatch.setattr(search, "_LONG_SEARCH", helper := search._Helper(0.03))
+    release = threading.Event()
+    helper._thread.submit(release.wait)
+    with pytest.raises(PatternTooSlow, match="pattern_not_searched"):
+        await BoundedSearch("it", monotonic())(ENDLESS, TEXT)
+    release.set()
+    with pytest.raises(PatternTooSlow, match="pattern_too_slow"):
+        await BoundedSearch("it", monotonic() + 60)(ENDLESS, TEXT)
+    release.clear()
+    helper._thread.submit(release.wait)
+    with pytest.raises(PatternTooSlow, match="pattern_too_slow"):
+        await BoundedSearch("it", monotonic())(ENDLESS, TEXT)
+    release.set()
 
 
 async def test_the_loop_runs_between_turns():

@@ -42,8 +42,8 @@ class Centre(FleetStory):
     def _times_out(self, probe):
         return probe.location in self.unreachable and probe.service not in self.reachable
 
-    def _reading(self, probe, fails):
-        reading = super()._reading(probe, fails)
+    def _reading(self, probe, *others):
+        reading = super()._reading(probe, *others)
         if not self._times_out(probe):
             return reading
         failure = replace(reading.failures[0], outcome=Outcome.TIMEOUT, reason="connect_timeout", status=None)
