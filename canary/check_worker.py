@@ -174,7 +174,7 @@ class CheckWorker:
         for other in evicted:
             _cut_short(other)
         if slot is None:
-            self._record_no_result(tick, running, level, address, OUT_OF_FILES)
+            self._record_no_result(tick, running, level, address, OUT_OF_FILES, was_sent=False)
             return
         slot.holder = asyncio.current_task()
         try:
@@ -196,7 +196,14 @@ class CheckWorker:
         self._retries.record_no_result(missed.cell.endpoint, Level.ATTEMPT, None, LATE)
 
     def _record_no_result(
-        self, tick: Tick, running: _RunningCheck, level: Level, address: str | None, reason: str
+        self,
+        tick: Tick,
+        running: _RunningCheck,
+        level: Level,
+        address: str | None,
+        reason: str,
+        *,
+        was_sent: bool = True,
     ) -> None:
         name = running.check.name
         if reason == OUT_OF_FILES:
@@ -205,7 +212,7 @@ class CheckWorker:
             if level is Level.ATTEMPT:
                 self._recorder.unobserved(tick.cell, tick.intended, reason)
             if self._checks.get(name) is running:
-                self._retries.record_no_result(name, level, address, reason)
+                self._retries.record_no_result(name, level, address, reason, was_sent=was_sent)
         except Exception as error:  # noqa: BLE001 -- the recorder may be what failed in the first place
             log_probe_error(name, error)
 

@@ -86,9 +86,13 @@ class RetrySender:
         )
         self._follow_up(name)
 
-    def record_no_result(self, name: str, level: Level, aimed_at: str | None, reason: str) -> None:
+    def record_no_result(
+        self, name: str, level: Level, aimed_at: str | None, reason: str, *, was_sent: bool = True
+    ) -> None:
         """Record that a probe is unobserved for this reason."""
-        self.policies.record_no_result(name, aimed_at, reason, monotonic(), is_planned=level is Level.ATTEMPT)
+        self.policies.record_no_result(
+            name, aimed_at, reason, monotonic(), is_planned=level is Level.ATTEMPT, was_sent=was_sent
+        )
         self._follow_up(name)
 
     def _follow_up(self, name: str) -> None:

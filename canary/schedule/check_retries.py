@@ -160,12 +160,14 @@ class CheckRetries:
         if is_first_failure:
             self._request_related(name, address, ended)
 
-    def record_no_result(self, name: str, aimed_at: str | None, reason: str, at: float, *, is_planned: bool) -> None:
+    def record_no_result(
+        self, name: str, aimed_at: str | None, reason: str, at: float, *, is_planned: bool, was_sent: bool = True
+    ) -> None:
         """Record that a probe is unobserved for this reason. If a stall was the cause, it is repeated."""
         if is_planned:
             self._policies[name].record_lost_planned()
         else:
-            self._policies[name].record_no_result(aimed_at, at, was_sent=reason != STILL_RUNNING)
+            self._policies[name].record_no_result(aimed_at, at, was_sent=was_sent and reason != STILL_RUNNING)
         if reason in (LATE, HOST_LAG) and (is_planned or self.is_idle(name)):  # an outage repeats its own retries
             self.request_soon((name,), Trigger.UNWATCHED, at)
         self._enqueue(name)

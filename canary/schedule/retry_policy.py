@@ -212,10 +212,6 @@ class RetryPolicy:
     def _retries_left(self) -> float:
         return self._retries - self._spent
 
-    @property
-    def _is_last_retry(self) -> bool:
-        return self._retries_left == 1 and self._settings.interval_seconds > MINUTE_SECONDS
-
     def state(self, at: float) -> RetryState | None:
         """Return what a successor must know, or None if it can start afresh: frequent probes soon tell it the same."""
         spent = self._spent if self._retries < math.inf else 0
@@ -365,12 +361,12 @@ class RetryPolicy:
         # One address is enough to page, so the one that failed first may spend the reserve until it has done so.
         waits, down = self._settings.waits, (each for each in self._outages.items() if each[1].is_down)
         address, leader = next((each for each in down if self._next_page_moment(each[1], waits)), (None, None))
-        if leader is not None and self._is_last_retry:
+        if leader is not None and self._retries_left == 1:
             # Spent any earlier, the last retry could leave the page to a planned probe that is far away.
             yield from (each for each in self._requests.values() if each.trigger is Trigger.NEW_CHECK)
-            yield _Candidate(
-                max(leader.began_at + max(waits) + PAGE_MARGIN_SECONDS, leader.retry_from), NO_RESERVE, address
-            )
+            is_rare = self._settings.interval_seconds > MINUTE_SECONDS
+            moment = self._next_page_moment(leader, (max(waits),) if is_rare else waits) or leader.retry_from
+            yield _Candidate(max(moment, leader.retry_from), NO_RESERVE, address)
             return
         yield from self._requests.values()
         for address, outage in self._outages.items():

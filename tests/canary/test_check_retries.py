@@ -105,9 +105,9 @@ def test_a_write_is_never_new_where_nothing_can_be_recorded(tmp_path: Path) -> N
 def test_a_retry_that_was_not_sent_is_not_spent() -> None:
     retries = CheckRetries(CanaryConfig(checks=(http("order", method="POST", retries=1, cadence_seconds=60.0),)))
     retries.record_result("order", None, is_bad=True, started=0.0, ended=0.0, is_planned=True)
-    assert due(retries, 1.0) == ["order"]
-    retries.record_no_result("order", None, "still_running", 1.0, is_planned=False)
-    assert (due(retries, 2.0), due(retries, 59.0)) == (["order"], [])
+    assert due(retries, 4.0) == ["order"]
+    retries.record_no_result("order", None, "still_running", 4.0, is_planned=False)
+    assert (due(retries, 5.0), due(retries, 59.0)) == (["order"], [])
 
 
 @pytest.mark.parametrize(

@@ -89,6 +89,10 @@ def test_a_rare_check_is_confirmed_then_backed_off_and_its_recovery_confirmed() 
     assert extra(run(settings(), down_until(140), 600)) == pytest.approx(expected, abs=0.1)
 
 
+def test_the_last_retry_falls_on_the_page_at_any_interval() -> None:
+    assert extra(run(settings(60.0, (20.0,), retries=1), down_until(50), 59)) == pytest.approx([20], abs=0.1)
+
+
 def test_a_healthy_check_gets_no_extra_request() -> None:
     assert extra(run(settings(10.0), down_until(0), 600)) == []
 

@@ -86,8 +86,8 @@ def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
 def _seconds_to_confirm(votes: ServiceVotes, failure: Failure, now: float) -> float:
     """Return the time after which a failure would have become an outage, if it were one."""
     timing, target = votes.results.timing(failure.target[0]), votes.results.get(failure.target)
-    if target and (vote := target.votes.get(failure.location)) and vote.is_down and len(target.votes) > 1:
-        return timing.unknown_seconds  # the other locations may yet agree, or their votes expire
+    if target and (vote := target.votes.get(failure.location)) and vote.is_down:
+        return timing.unknown_seconds  # its next probe or the other locations may yet agree
     retried = 2 * timing.timeout_seconds + GRACE_SECONDS
     is_timeout = any(target.up_since is None for target in votes.suspects.values())
-    return max(retried if is_timeout else 0.0, min(votes.wait(now)[0], MIN_LOCATION_SECONDS))
+    return max(retried if is_timeout else 0.0, min(votes.page_after(now), MIN_LOCATION_SECONDS))

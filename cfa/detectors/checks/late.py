@@ -49,7 +49,7 @@ class LateOutage(NamedTuple):
 
     def is_blip(self, votes: ServiceVotes, now: float) -> bool:
         """Return whether it was too short for a page."""
-        return self.proven_until - self.started_at < votes.wait(now)[0]
+        return self.proven_until - self.started_at < votes.page_after(now)
 
     def is_known(self, votes: ServiceVotes, alert: Alert | None, now: float) -> bool:
         """Return whether the open alert or a recorded outage covers it."""

@@ -32,7 +32,7 @@ class LocationRule(msgspec.Struct, array_like=True):
             alert = self.alerts[location] = self.alerts.get(location) or votes.new_alert("location", since, location)
             votes.add_target(alert, key)
             alert.signal(Signal.DOWN)
-            is_due = not alert.has_fired and host.failed_at - since >= max(MIN_LOCATION_SECONDS, votes.wait(now)[0])
+            is_due = not alert.has_fired and host.failed_at - since >= max(MIN_LOCATION_SECONDS, votes.page_after(now))
             if is_due and _has_succeeded(target, max(since, now - timing.overdue_seconds)):
                 if target.votes[location].outvotes(host, timing, is_living):
                     alert.note = f"host {host.host} fails, but another host in {location} succeeds"
@@ -58,11 +58,12 @@ def _end_if_over(votes: ServiceVotes, alert: Alert, now: float) -> bool:
     ]
     alert.is_failing = not all(host.is_up for host, _ in hosts)
     up_since = max((host.up_since for host, _ in hosts), default=now)
+    is_caught_up = votes.environment.attendance.is_caught_up(alert.location)
     if not hosts:
         alert.close(NO_LONGER_WATCHED, now)
     elif not alert.has_fired:
         if not alert.is_failing or any(target.is_down for target in targets.values()):
             alert.end(Signal.UP, up_since, RECOVERED)
-    elif all(host.is_confirmed_up(timing, now) for host, timing in hosts):
+    elif all(host.is_confirmed_up(timing, now, is_caught_up=is_caught_up) for host, timing in hosts):
         alert.end(Signal.RECOVERED, up_since, RECOVERED)
     return alert.ended_at is not None

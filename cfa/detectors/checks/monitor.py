@@ -110,7 +110,8 @@ class ServiceMonitor:
         target = self._count_votes(failure.target, now)
         if is_live:
             outage.check_partial_failure(votes, failure, target, now)
-            self._follow_outage([])
+        if outage.alert:
+            self._chronic.isolated = None
 
     def evaluate(self, now: float) -> None:
         """Apply the passing of time: votes lapse, and recoveries last."""

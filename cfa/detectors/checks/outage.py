@@ -6,8 +6,8 @@ between the starts of failed probes; the passing of time adds none. It also page
 (:mod:`cfa.detectors.checks.rates`).
 
 **It resolves** once every target that failed has a confirmed recovery: a good result, and a second one from a probe
-that started ten seconds later. Missing results resolve nothing. An outage that has not paged ends as a blip at its
-first good result.
+that started ten seconds later. A check with limited retries needs only the first, and the time in which a retry would
+have failed. Without a good result nothing resolves. An outage that has not paged ends as a blip at its first one.
 """
 
 import msgspec
@@ -55,9 +55,9 @@ class OutageRule(msgspec.Struct, array_like=True):
         votes.add_target(alert, key)
         alert.signal(Signal.DOWN)
         alert.record_failing(start, end)
-        if start <= alert.started_at or _is_long(votes, (start, end), now):
+        if start <= alert.started_at or _is_long(votes, (start, end), now):  # messages say "down", not "partial"
             alert.down_span = (alert.down_span[0] if alert.down_span else max(start, alert.started_at), end)
-        is_due = not alert.has_fired and votes.history.downtime(now) >= votes.wait(now)[0]
+        is_due = not alert.has_fired and votes.history.downtime(now) >= votes.page_after(now)
         if is_due and votes.is_down_now(key[0], target, now):
             self._page(votes, alert, "down")
 
@@ -119,7 +119,7 @@ class OutageRule(msgspec.Struct, array_like=True):
             alert.unbroken_since, alert.down_seconds = None, 0.0
         up_since = max((target.up_since or 0.0 for target in targets.values()), default=0.0) or now
         if not alert.has_fired:
-            was_long = votes.history.latest_downtime >= votes.wait(now)[0]
+            was_long = votes.history.latest_downtime >= votes.page_after(now)
             seen_until = alert.counts.last_failure_at + votes.results.timing(alert.targets[0][0]).unknown_seconds
             alert.end(Signal.UP, min(up_since, seen_until), LEARNED_LATE if was_long else BLIP)
         elif unrecovered or _awaits_retry(votes, now):
@@ -143,8 +143,8 @@ def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> Alert:
         votes.update_scope(outage)
     is_blip, is_partial = outage.end_reason == BLIP, bool(outage.partial_at)
     if votes.history.add_outage(outage.started_at, outage.ended_at or now, is_blip=is_blip, is_partial=is_partial):
-        (before, _), (after, _) = votes.wait(now), page_after(votes.service, had_short_outage=True)
-        if after != before:
+        after, _ = page_after(votes.service, had_short_outage=True)
+        if after != votes.page_after(now):
             outage.note = f"this outage was short, so the next one pages only after {after:g} s"
     return outage
 
@@ -152,7 +152,7 @@ def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> Alert:
 def _span_seconds(votes: ServiceVotes, now: float) -> float:
     """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval."""
     interval = min((check.interval_seconds for check in votes.service.checks.values()), default=1.0)
-    return max(1.0, votes.wait(now)[0], interval)
+    return max(1.0, votes.page_after(now), interval)
 
 
 def _is_long(votes: ServiceVotes, run: Span, now: float) -> bool:

@@ -4,7 +4,7 @@ from typing import Literal, NamedTuple
 
 from cfa.detectors.checks.alert import Alert
 from cfa.detectors.checks.votes import ServiceVotes
-from fivenines_core.model.page_after import PageAfterReason
+from fivenines_core.model.page_after import PageAfterReason, page_after
 
 
 class ServiceStatus(NamedTuple):
@@ -36,7 +36,8 @@ def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceSt
                 proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
         if not is_known and at - proven_at <= votes.results.timing(name).unknown_seconds:
             is_known = not votes.environment.is_removed(name, proven_at)
-    is_firing, (seconds, reason) = outage is not None and outage.has_fired, votes.wait(at)
+    is_firing = outage is not None and outage.has_fired
+    seconds, reason = page_after(votes.service, had_short_outage=votes.history.had_short_outage(at))
     return ServiceStatus(
         state="firing" if is_firing else "unknown" if not is_known else "pending" if outage else "healthy",
         since=outage.started_at if outage else None,

@@ -82,18 +82,18 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         """Return whether the vote is recent enough. A location that cannot probe must not outvote one that fails."""
         return at - self.last_at <= (timing.unknown_seconds if self.is_down else timing.overdue_seconds)
 
-    def is_confirmed_up(self, timing: Timing, at: float) -> bool:
+    def is_confirmed_up(self, timing: Timing, at: float, *, is_caught_up: bool) -> bool:
         """Return whether a second good result, from a probe that started ten seconds later, has followed the first.
 
         The canary reports it only after the probes between the two have ended. With limited retries one good result is
-        enough, once the retry that may have followed it would have timed out.
+        enough, once the retry that may have followed it would have timed out, and cannot be waiting in a spool.
         """
         if not (self.is_up and self.holds(timing, at)):
             return False
         if not self.failed_at or self.good_at - self.up_since >= RECOVERY_SECONDS:
             return True
         retry_ended_at = self.up_since + RECOVERY_SECONDS + timing.timeout_seconds + GRACE_SECONDS
-        return timing.has_limited_retries and at >= retry_ended_at
+        return timing.has_limited_retries and is_caught_up and at >= retry_ended_at
 
     def member(self, host: str, at: float, timing: Timing) -> "Vote":
         """Return a host's own results, to record one of this time in them. Hosts that have gone are forgotten."""
@@ -190,32 +190,47 @@ class Target(msgspec.Struct, array_like=True):
         return bool(votes)
 
     def evaluate(self, at: float, timing: Timing, quorum: int | None, attendance: Attendance) -> None:
-        """Count the votes of the living locations as of ``at``."""
+        """Count the votes of the living locations as of ``at``. If they prove nothing, ``is_down`` stays as it is."""
         is_reconnecting = attendance.is_reconnecting(at)
-        votes = [
-            vote
+        votes = {
+            location: vote
             for location, vote in self.votes.items()
             if attendance.is_living(location) and (is_reconnecting or vote.holds(timing, at))
-        ]
+        }
         self.voters, self.up_since, self.is_confirmed_up = len(votes), None, False
-        needed = locations_needed(len(votes), quorum)
-        down, up = [vote for vote in votes if vote.is_down], [vote for vote in votes if vote.is_up]
-        if len(down) >= needed:
-            start = sorted(vote.failing_since for vote in down)[needed - 1]
-            end = sorted(vote.failed_at for vote in down)[-needed]
-            if end > start:
-                self.is_down, self.down_from, self.down_until = True, start, end
-        elif up and len(up) > len(votes) - needed and (not self.is_down or self._can_end_outage(up)):
-            enough_since = sorted(vote.up_since for vote in up)[len(votes) - needed]
-            first_recovered = min((vote.up_since for vote in up if vote.failed_at >= self.down_from), default=0.0)
-            self.is_down, self.up_since = False, max(enough_since, first_recovered)
-            confirmed = [vote for vote in up if vote.is_confirmed_up(timing, at)]
-            self.is_confirmed_up = len(confirmed) > len(votes) - needed and self._can_end_outage(confirmed)
+        needed_down = locations_needed(len(votes), quorum)
+        needed_up = max(1, len(votes) - needed_down + 1)
+        down = [vote for vote in votes.values() if vote.is_down]
+        up = {location: vote for location, vote in votes.items() if vote.is_up}
+        if len(down) >= needed_down:
+            if downtime := _proven_downtime(down, needed_down):
+                self.is_down, (self.down_from, self.down_until) = True, downtime
+        elif len(up) >= needed_up and (not self.is_down or self._can_end_outage(up.values())):
+            enough_since = sorted(vote.up_since for vote in up.values())[needed_up - 1]
+            recovered = [vote.up_since for vote in up.values() if vote.failed_at >= self.down_from]
+            self.is_down, self.up_since = False, max(enough_since, min(recovered, default=0.0))
+            confirmed = [
+                vote
+                for location, vote in up.items()
+                if vote.is_confirmed_up(timing, at, is_caught_up=attendance.is_caught_up(location))
+            ]
+            self.is_confirmed_up = len(confirmed) >= needed_up and self._can_end_outage(confirmed)
 
     def _can_end_outage(self, up: Collection[Vote]) -> bool:
         """Return whether one of these locations saw the outage, or else all that saw it were removed."""
         witnesses = [vote for vote in self.votes.values() if vote.failed_at >= self.down_from]
         return not witnesses or any(vote.failed_at >= self.down_from for vote in up)
+
+
+def _proven_downtime(down: Collection[Vote], needed: int) -> tuple[float, float] | None:
+    """Return the start and end of a time in which ``needed`` locations were failing together, if there is one.
+
+    It lasts at least as long as each of them has failed, because each times its retries from its own first failure.
+    """
+    start = sorted(vote.failing_since for vote in down)[needed - 1]
+    end = sorted(vote.failed_at for vote in down)[-needed]
+    own_seconds = sorted(vote.failed_at - vote.failing_since for vote in down)[-needed]
+    return (start, max(end, start + own_seconds)) if end > start else None
 
 
 def locations_needed(voters: int, quorum: int | None) -> int:

@@ -14,7 +14,7 @@ from cfa.detectors.checks.target import GRACE_SECONDS, Target
 from cfa.incidents.incident import Severity
 from cfa.incidents.removal import IN_FLIGHT_SECONDS
 from fivenines_core.model.inventory import MonitoredService
-from fivenines_core.model.page_after import RECOVERY_SECONDS, PageAfterReason, page_after
+from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
 from fivenines_core.model.subject import Subject
 from fivenines_core.wire.series import CutOff
 
@@ -70,9 +70,9 @@ class ServiceVotes:
         """Return those of these targets that have results."""
         return {key: target for key in keys if (target := self.results.get(key))}
 
-    def wait(self, at: float) -> tuple[float, PageAfterReason]:
-        """Return the ``page_after`` in force, and the reason for it."""
-        return page_after(self.service, had_short_outage=self.history.had_short_outage(at))
+    def page_after(self, at: float) -> float:
+        """Return the downtime in seconds after which the service pages now."""
+        return page_after(self.service, had_short_outage=self.history.had_short_outage(at))[0]
 
     def record_failure(self, subject: Subject, failure: Failure) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote."""

@@ -47,6 +47,34 @@ def test_a_vote_that_lapses_long_after_the_last_retry_still_pages():
     assert story.messages()[0] == ("trigger", 75)
 
 
+def test_locations_that_each_saw_the_whole_wait_page_without_a_further_retry():
+    story = Story({"shop": HOURLY | {"method": "POST"}}, locations=("az1", "az2"))
+    play(story, 20, {(0, "az1"): False, (0, "az2"): False} | failures("az1", 10, 13) | failures("az2", 11, 14))
+    assert story.messages() == [("trigger", 14)]
+
+
+def test_a_blip_beside_a_broken_path_is_no_outage():
+    story = Story({"shop": HOURLY}, locations=("az1", "az2"))
+    results = {(0, "az2"): False, (23, "az2"): False} | failures("az1", 0, 10, 21, 22, 25) | failures("az2", 20, 22)
+    play(story, 28, results)
+    assert story.kinds() == []
+
+
+def test_failures_without_retries_are_one_outage_and_not_chronic_too():
+    checks = [{"name": name, "url": f"http://x.example/{name}", "every": "1m", "retries": 0} for name in "ab"]
+    story = Story({"shop": {"checks": checks}})
+    story.run(200, down("shop"))
+    assert [incident.reason for incident in story.evaluator.incidents()] == ["down"]
+
+
+def test_one_good_result_resolves_nothing_while_a_spool_may_hold_the_retry():
+    story = Story({"shop": HOURLY | {"method": "POST"}})
+    play(story, 90, failures("az1", 0, 1, 4) | {(20, "az1"): False}, silent=lambda second, _: 25 < second < 80)
+    story.deliver("az1", story.readings(30, "az1", down("shop"), 30))
+    play(story, 30, {})
+    assert [kind for kind, sent in zip(story.kinds(), story.sent, strict=True) if sent.incident.services] == ["trigger"]
+
+
 def test_a_gap_in_the_whole_feed_takes_no_vote_away_and_gives_none_back():
     story = Story({"shop": HOURLY}, locations=("az1", "az2"))
     results = {(0, "az1"): False, (0, "az2"): False} | failures("az1", 100, 101, 104, 108)
