@@ -137,8 +137,6 @@ class _Outage(msgspec.Struct):
     succeeded_at: float = NEVER
     up_at: float | None = None
     recovered_at: float | None = None
-    repeat_at: float | None = None
-    """When to repeat a retry that gave no result."""
     is_confirmed: bool = False
     extra_count: int = 0
     is_intermittent: bool = False
@@ -166,6 +164,11 @@ class _Outage(msgspec.Struct):
         self.recovered_at = min((at for at in good_starts if at >= self.failed_at + RESOLUTION_SECONDS), default=None)
         if self.up_at is None or self.up_at <= self.failed_at:
             self.up_at = min(good_starts, default=None)
+
+    def forget_retry(self, at: float) -> None:
+        """Forget a retry that will give no result, so that it is due again from ``at`` on."""
+        if self.probed_at > (latest_result_at := max(self.failed_at, self.succeeded_at)):
+            self.probed_at, self.retry_from, self.extra_count = latest_result_at, at, max(0, self.extra_count - 1)
 
     def shifted(self, seconds: float) -> "_Outage":
         """Return a copy with all times moved."""
@@ -227,8 +230,7 @@ class RetryPolicy:
     def repeat_unfinished(self, at: float) -> None:
         """Repeat the retries that have no result yet, because none will come."""
         for outage in self._outages.values():
-            if outage.probed_at > max(outage.failed_at, outage.succeeded_at):
-                outage.repeat_at = at
+            outage.forget_retry(at)
 
     def confirms_recovery_since(self, address: str | None, started: float) -> float | None:
         """Return the start of an earlier success, if a success of this probe may confirm the recovery that it began."""
@@ -271,7 +273,7 @@ class RetryPolicy:
         """Record that an extra request gave no result, through the canary's own fault. One that was not sent is free."""
         self._spent = self._spent if was_sent else max(0, self._spent - 1)
         if outage := self._outages.get(aimed_at):
-            outage.repeat_at = at + RESOLUTION_SECONDS
+            outage.forget_retry(at + RESOLUTION_SECONDS)
 
     def record_lost_planned(self) -> None:
         """Record that a planned probe gave no result. It earns its retries all the same."""
@@ -347,7 +349,7 @@ class RetryPolicy:
         self._requests.pop(candidate.address, None)
         self._spent = 0 if candidate.trigger is Trigger.NEW_CHECK else self._spent + 1
         if outage := self._outages.get(candidate.address):
-            outage.probed_at, outage.repeat_at = max(outage.probed_at, at), None
+            outage.probed_at = max(outage.probed_at, at)
             outage.extra_count += 1
 
     def _allowed_at(self, candidate: _Candidate) -> float:
@@ -378,8 +380,6 @@ class RetryPolicy:
                 yield _Candidate(max(at, outage.retry_from), max(reserve, min_reserve), address)
             if outage.is_intermittent and self._retries_left > WRITING_RETRIES:
                 yield from self._while_intermittent(outage, address)
-            if outage.repeat_at is not None:
-                yield _Candidate(outage.repeat_at, PAGE_RESERVE, address)
 
     def _while_down(self, outage: _Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of each retry that a failing address is waiting for."""
