@@ -3,10 +3,8 @@
 import argparse
 import sys
 
-from tests.worlds.generate import generate
-from tests.worlds.oracle import judge
 from tests.worlds.play import play
-from tests.worlds.search import search, story
+from tests.worlds.search import PROMISES, TWINS, Trial, search, story
 from tests.worlds.stories import tell
 
 
@@ -17,29 +15,31 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=float("inf"), help="start no seed after this time")
     parser.add_argument("--jobs", type=int, default=2, help="the number of processes")
     parser.add_argument("--seed", type=int, help="tell this seed's whole story, and a short one for each broken rule")
+    parser.add_argument("--twins", action="store_true", help="compare each world with and without reloads of others")
     options = parser.parse_args()
-    return _search(options) if options.seed is None else _tell(options.seed)
+    trial = TWINS if options.twins else PROMISES
+    return _search(options, trial) if options.seed is None else _tell(options.seed, trial)
 
 
-def _tell(seed: int) -> int:
-    record = play(generate(seed))
-    violations = judge(record)
+def _tell(seed: int, trial: Trial) -> int:
+    record = play(trial.generate(seed))
+    violations = trial.judge(record)
     _say(tell(record, violations, most=None))
     for violation in {each.rule: each for each in reversed(violations)}.values():
-        _say(f"\n{story(seed, violation)}")
+        _say(f"\n{story(seed, violation, trial)}")
     return int(bool(violations))
 
 
-def _search(options: argparse.Namespace) -> int:
+def _search(options: argparse.Namespace, trial: Trial) -> int:
     """List the seeds that fail, and tell the story of the first."""
     seeds, played, failed = range(options.first, options.first + options.seeds), 0, []
-    for seed, violations in search(seeds, jobs=options.jobs, seconds=options.seconds):
+    for seed, violations in search(seeds, trial, jobs=options.jobs, seconds=options.seconds):
         played += 1
         if violations:
             failed.append((seed, violations[0]))
             _say(f"seed {seed}: {', '.join(dict.fromkeys(each.rule for each in violations))}")
     if failed:
-        _say(f"\n{story(*failed[0])}\n")
+        _say(f"\n{story(*failed[0], trial)}\n")
     _say(f"{played} seeds, of which {len(failed)} broke a promise")
     return int(bool(failed))
 

@@ -21,6 +21,7 @@ from dashboards.console.incident import silence_scope
 from dashboards.console.payloads.incidents import Incident
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.wire.ping import Ping
+from tests.worlds.processes import Process
 
 IDLE_TASKS = ("mitigator", "fire-drills", "weekly-report", "retention")
 """No world gives them work, and their polling would take a third of its time."""
@@ -46,18 +47,15 @@ def posts_go_to(receive):
         yield
 
 
-class EngineProcess:
+class EngineProcess(Process):
     """The alarm engine, through all of its runs."""
 
     def __init__(self, config, feed) -> None:
+        super().__init__("engine")
         self._config, self._feed = config, feed
         self._path: Path = config.data_dir / "cfa.sqlite"
-        self._built = None
-
-    @property
-    def is_running(self) -> bool:
-        """False from a kill until the next start."""
-        return self._built is not None
+        self._reloaded = asyncio.Event()
+        self._reloaded.set()
 
     async def start(self) -> None:
         """Start from the stored state."""
@@ -77,7 +75,7 @@ class EngineProcess:
         self._built = await self._stack.enter_async_context(build(self._config, store, ports))
         for name in IDLE_TASKS:
             self._built.jobs.pop(name, None)
-        self._task = asyncio.create_task(self._built.run())
+        self._spawn(self._built.run())
 
     def backup(self) -> bytes:
         """Return what is committed to the state database at this moment."""
@@ -86,15 +84,25 @@ class EngineProcess:
             source.backup(target)
         return copy.read_bytes()
 
+    async def stop(self) -> None:
+        """Stop as by SIGTERM. Raises what ended it earlier."""
+        async with self._stack:
+            await self._cancel()
+
     async def kill(self) -> None:
-        """Stop as by kill -9: whatever the engine writes while it unwinds is discarded. Raises what ended it earlier."""
-        state, self._built = self.backup(), None
-        self._task.cancel()
-        await asyncio.wait([self._task])
-        await self._stack.aclose()
+        """Stop as by kill -9: whatever the engine writes while it unwinds is discarded."""
+        state = self.backup()
+        await self.stop()
         self._path.write_bytes(state)
-        if not self._task.cancelled():
-            self._task.result()
+
+    async def reload(self, config, seconds: float) -> None:
+        """Stop, and start with another configuration after this time."""
+        self._reloaded.clear()
+        await self.stop()
+        await asyncio.sleep(seconds)
+        self._config = config
+        await self.start()
+        self._reloaded.set()
 
     def restore(self, backup: bytes) -> None:
         """Replace the state of the stopped engine, as ``fivenines restore`` does."""
@@ -103,11 +111,16 @@ class EngineProcess:
             if hasattr(store, "mark_restored"):  # release 7a433890, on which the worlds are calibrated, has none
                 store.mark_restored(time.time())
 
-    async def ping(self, job: str, *, is_success: bool) -> bool:
-        """Report a job's run, and return whether the engine has stored it within a second."""
-        if not self.is_running:
+    async def is_reachable(self) -> bool:
+        """Wait for the end of a reload or a pause, as the console does, and return whether the engine runs."""
+        await self._reloaded.wait()
+        await self.unpaused()
+        return self.is_running
+
+    async def ping(self, job: str, ping: Ping) -> bool:
+        """Pass on a job's ping, and return whether the engine has stored it within a second."""
+        if not await self.is_reachable():
             return False
-        ping = Ping(kind="success" if is_success else "fail")
         try:
             return await asyncio.wait_for(self._built.engine.pings.submit(job, ping), 1.0)
         except TimeoutError:
@@ -132,7 +145,7 @@ class EngineProcess:
 
     async def _request(self, method: str, path: str, **fields) -> dict | None:
         """Call a route as an operator. Return its response, or None if the engine is away or rejects the request."""
-        if not self.is_running:
+        if not await self.is_reachable():
             return None
         app = self._built.app
         request = make_mocked_request(method, path, {"Content-Type": "application/json"}, app=app)

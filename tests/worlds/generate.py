@@ -3,7 +3,8 @@
 from dataclasses import replace
 from random import Random
 
-from tests.worlds.world import ABSENCES, OUTAGES, Destination, Event, Service, World
+from tests.worlds.mishaps import FOREVER, add_mishap
+from tests.worlds.world import ABSENCES, CONDITIONS, OUTAGES, Destination, Event, Service, World
 
 NAMES = (
     *("alder", "aspen", "beech", "birch", "cedar", "cherry", "cypress", "elm", "fir", "hazel"),
@@ -16,7 +17,25 @@ TIMINGS = {(1, 1): 1, (2, 2): 1, (5, 2): 4, (10, 5): 6, (30, 10): 4, (60, 30): 6
 
 
 def generate(seed: int) -> World:
-    """Return the world of a seed. One in thirty lasts long enough for a return to be over, or for hourly checks."""
+    """Return the world of a seed. In half of them, something happens to fivenines itself."""
+    world, rng = _with_plots(seed), Random(f"mishaps {seed}")
+    if world.seconds >= 1000 or len(world.services) > 8 or rng.random() < 0.42:
+        return world
+    # Few plots stay, or hardly any rule would be free of excuses.
+    services = rng.sample(world.services, rng.choice([1, 1, 2]))
+    names, keeps_plots = {service.name for service in services}, rng.random() < 0.4
+    events = [event for event in world.events if keeps_plots and event.subject not in names]
+    world = replace(world, events=tuple(events), seconds=world.seconds if keeps_plots else 0)
+    for service in services:
+        world = add_mishap(rng, world, service)
+    added = world.events[len(events) :]
+    calm_at = max(event.at + event.delay + event.seconds % FOREVER for event in added)
+    world = replace(world, seconds=max(world.seconds, round(calm_at) + rng.choice([30, 90, 140])))
+    return replace(world, events=_possible(world, world.events))
+
+
+def _with_plots(seed: int) -> World:
+    """Return a world with outages. One in thirty lasts long enough for a return to be over, or for hourly checks."""
     rng = Random(seed)
     seconds = rng.choices([rng.randint(180, 420), 1000, 4000], [96.5, 3.25, 0.25])[0]
     teams = ("red", "green", "blue")[: rng.choice([1, 2, 2, 3])]
@@ -59,7 +78,7 @@ def _services(rng, teams, seconds) -> tuple[Service, ...]:
             needs=rng.choice(services).name if services and rng.random() < 0.2 else None,
             is_job=is_job,
             writes=rng.random() < 0.12,
-            has_retries=rng.random() > 0.06,
+            retries=None if rng.random() > 0.06 else 0,
         )
         services.append(service)
     return tuple(services)
@@ -221,12 +240,9 @@ def _possible(world, events) -> tuple[Event, ...]:
         service, previous = services.get(event.subject), free_at.get(event.subject, -1e9)
         if event.at >= world.seconds or (event.kind == "cut" and (world.locations == 1 or service.is_job)):
             continue
-        if event.kind in (*OUTAGES, *ABSENCES, "cut"):
+        if event.kind in CONDITIONS:
             if event.at < previous - 0.2:
                 continue
-            # A hang before a recovery is confirmed is a matter of evidence, which these worlds leave out.
-            if event.kind == "hang" and event.at - previous < service.every + 2 * service.within + 45:
-                event = replace(event, kind="error")  # noqa: PLW2901
             free_at[event.subject] = event.end
         kept.append(event)
     return tuple(kept)

@@ -4,11 +4,14 @@
 2. An all-clear follows real recovery, and reaches everyone who was paged.
 3. There is no page for a muted service or a blip, and news is repeated only after a crash or a lost response.
 4. Nothing about one service prevents or delays a message about another. So every rule looks at one service.
+
+``evidence.py`` has the rules about the requests that services receive.
 """
 
 import re
 from collections.abc import Iterator
 
+from tests.worlds.evidence import excess_requests, unproven_recovery
 from tests.worlds.messages import Message
 from tests.worlds.owed import unpaid
 from tests.worlds.record import Record
@@ -24,11 +27,12 @@ def judge(record: Record) -> list[Violation]:
     """Return the broken promises, earliest first."""
     truth = Truth(record)
     violations = [Violation(record.world.seconds, "no_exception", error) for error in record.errors[:1]]
-    violations += unpaid(truth)
+    violations += [*unpaid(truth), *excess_requests(truth)]
     for destination in record.world.destinations:
         for belief in truth.beliefs[destination.name]:
             if _is_paged_for(truth, destination, belief):
                 violations += _false_all_clear(truth, destination, belief)
+                violations += unproven_recovery(truth, destination, belief)
                 violations += _missing_all_clear(truth, destination, belief)
         for number, message in enumerate(messages := truth.messages[destination.name]):
             violations += _needless_page(truth, destination, message)

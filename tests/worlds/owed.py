@@ -4,11 +4,12 @@ A message is demanded only if the outage has lasted for all the time that the pr
 """
 
 from collections.abc import Iterator
+from math import inf
 from typing import NamedTuple
 
 from tests.worlds.messages import Message
-from tests.worlds.truth import SLACK, STAYS_DOWN, Truth, Violation
-from tests.worlds.world import ABSENCES, FALLBACK_SECONDS, Destination, Event, Service
+from tests.worlds.truth import CANARY_ABSENCES, SLACK, STAYS_DOWN, Truth, Violation
+from tests.worlds.world import ABSENCES, CLOCK_STEPS, FALLBACK_SECONDS, Destination, Event, Service
 
 MIN_TICKET_SECONDS = 30.0
 
@@ -42,7 +43,7 @@ class _Debt:
     def violations(self) -> Iterator[Violation]:
         """Yield what is missing."""
         truth, service = self.truth, self.service
-        if service.is_job and truth.acts(("clock",), self.outage.at - service.every, self.outage.end):
+        if service.is_job and truth.acts(CLOCK_STEPS, self.outage.at - service.every, self.outage.end):
             return  # a job's deadline is a time of day
         for spell in self._spells(self._excuses()):
             due_at = truth.after(spell.since, truth.seconds_to_page(service, spell.since))
@@ -50,7 +51,8 @@ class _Debt:
         for spell in self._spells(self._excuses() + self._times_as_follower()):
             seconds = truth.seconds_to_page(service, spell.since)
             due_at, stays_down_at = truth.after(spell.since, seconds), truth.after(spell.since, seconds + STAYS_DOWN)
-            if missing := list(self._paged(spell, due_at)):
+            seen_due_at = inf if spell.cause else truth.due_once_seen(service, self.outage)
+            if missing := [*self._paged(spell, due_at)] or [*self._paged(spell, seen_due_at, "paged_once_seen")]:
                 yield from missing
                 continue
             yield from self._paged_again(spell, due_at)
@@ -90,7 +92,7 @@ class _Debt:
     def _broken(self, rule: str, at: float, what: str, destination: Destination | None = None) -> Violation:
         name = (destination or self.destination).name
         return Violation(
-            at, rule, f"{self.service.name} is down since {self.outage.at} s, and {name} has had no {what}"
+            at, rule, f"{self.service.name} is down since {self.outage.at:.1f} s, and {name} has had no {what}"
         )
 
     def _naming(self, since: float, until: float) -> list[Message]:
@@ -127,7 +129,7 @@ class _Debt:
         if is_owed and not self._naming(self.began_at, by) and not self.truth.acts(("restore",), spell.since, by):
             yield self._broken("paged", by, "word of it")
 
-    def _paged(self, spell: Spell, due_at: float) -> Iterator[Violation]:
+    def _paged(self, spell: Spell, due_at: float, rule: str = "paged") -> Iterator[Violation]:
         by = self.truth.delivered_by(self.destination, due_at)
         is_paged = any(
             self._wakes(message) or self.is_return
@@ -136,7 +138,7 @@ class _Debt:
             for message in self._naming(max(belief.first.at, self.began_at), by)
         )
         if by < spell.until and not is_paged:
-            yield self._broken("paged", by, "page for it")
+            yield self._broken(rule, by, "page for it")
 
     def _paged_again(self, spell: Spell, due_at: float) -> Iterator[Violation]:
         """The end of a silence pages unless somebody has acknowledged, and a restore pages if somebody had."""
@@ -224,7 +226,7 @@ def _missing_ticket(truth: Truth, service: Service, cut: Event, destination: Des
     """A failure that too few locations see is a ticket. The others' next probes must show that the service works."""
     seconds = MIN_TICKET_SECONDS + truth.seconds_to_page(service, cut.at) + service.every
     by = truth.delivered_by(destination, truth.after(cut.at, seconds))
-    is_excused = truth.outages(service, by) or truth.acts(("silence", "restore"), cut.at, by)
+    is_excused = truth.outages(service, by) or truth.acts(("silence", "restore", *CANARY_ABSENCES), cut.at, by)
     is_told = any(service.name in each.failing for each in truth.messages[destination.name] if each.at <= by)
     if destination.takes_tickets and by < min(cut.end, truth.world.seconds) and not is_excused and not is_told:
         yield Violation(by, "ticket", f"one location cannot reach {service.name}, and {destination.name} has no ticket")

@@ -9,15 +9,17 @@ from pathlib import Path
 from unittest.mock import patch
 from urllib.parse import urlsplit
 
-from fivenines.config import load
 from fivenines.simulation.store.clock_patching import patched_clocks
 from fivenines.simulation.store.loop import STARTS_AT
-from fivenines.simulation.store.networked_loop import NetworkedLoop
-from tests.worlds.engine import EngineProcess, posts_go_to
+from tests.worlds.engine import posts_go_to
+from tests.worlds.installation import Installation
+from tests.worlds.jobs import Job
 from tests.worlds.messages import read_messages
-from tests.worlds.probing import Collector, build_canaries, probes_answered_by
+from tests.worlds.probing import healthy_machine
+from tests.worlds.processes import PausableLoop
 from tests.worlds.record import Act, Record, Request
-from tests.worlds.world import ABSENCES, OUTAGES, Event, Service, World, write_configuration
+from tests.worlds.services import Services
+from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, OPERATIONS, Event, World
 
 EPOCH = 1_795_424_400.0
 """A Monday at 09:00 UTC."""
@@ -28,16 +30,16 @@ MEMORY_FOLDER = "/dev/shm" if Path("/dev/shm").is_dir() else None
 def play(world: World) -> Record:
     """Run the world to its end."""
     with tempfile.TemporaryDirectory(dir=MEMORY_FOLDER) as folder, ExitStack() as stack:
-        config = load(write_configuration(world, Path(folder)))
-        runner = asyncio.Runner(loop_factory=NetworkedLoop)
+        runner = asyncio.Runner(loop_factory=PausableLoop)
         run = _Run(world, runner.get_loop())
         stack.callback(random.setstate, random.getstate())
         random.seed(world.seed)
         stack.enter_context(patched_clocks(runner.get_loop().time, run.clock))
-        stack.enter_context(probes_answered_by(world, run.now))
+        stack.enter_context(run.services.listening())
+        stack.enter_context(healthy_machine())
         stack.enter_context(posts_go_to(run.receive))
         stack.enter_context(patch.object(logging.root, "handlers", [_ErrorLog(run.record.errors)]))
-        stack.enter_context(runner).run(run.play(config))
+        stack.enter_context(runner).run(run.play(Path(folder)))
     return run.record
 
 
@@ -52,14 +54,13 @@ class _ErrorLog(logging.Handler):
 
 
 class _Run:
-    """The destinations, jobs and people of one world."""
+    """The destinations, people and clock of one world."""
 
     def __init__(self, world: World, loop) -> None:
         self.world, self.record, self._loop = world, Record(world), loop
         self._set_back = 0.0
-        self._backup = None
+        self.services = Services(self.record, self.now)
         self._delivering = asyncio.Event()
-        self._machine = asyncio.Lock()
 
     def now(self) -> float:
         return self._loop.time() - STARTS_AT
@@ -67,21 +68,19 @@ class _Run:
     def clock(self) -> float:
         return EPOCH + self.now() - self._set_back
 
-    async def play(self, config) -> None:
-        self._collector = Collector(config.collector)
-        self._engine = EngineProcess(config.cfa, self._collector)
-        await self._engine.start()
-        work = [canary.run() for canary in build_canaries(config.canary, self._collector)]
-        work += [self._run_job(service) for service in self.world.services if service.is_job]
-        work += [self._happen(event) for event in self.world.events if event.kind not in (*OUTAGES, *ABSENCES, "cut")]
+    async def play(self, folder: Path) -> None:
+        self._installation = Installation(self.record, folder, self.now)
+        self._engine = self._installation.engine
+        await self._installation.start()
+        work = [Job(each, self.record, self._engine, self.now).run() for each in self.world.services if each.is_job]
+        work += [self._happen(event) for event in self.world.events if event.kind not in CONDITIONS]
         try:
             async with asyncio.TaskGroup() as group:
                 tasks = [group.create_task(each) for each in work]
                 await self._until(self.world.seconds)
                 for task in tasks:
                     task.cancel()
-            if self._engine.is_running:
-                await self._engine.kill()
+            await self._installation.shut_down()
         except Exception:
             logging.getLogger("worlds").exception("a component has ended")
 
@@ -100,49 +99,25 @@ class _Run:
         await asyncio.sleep(TIMEOUT_SECONDS if absence else NETWORK_SECONDS)
         return None if absence else 200, 0.0
 
-    async def _run_job(self, job: Service) -> None:
-        """Run on schedule, and also when a failure begins or ends. A ping is repeated until the engine takes it."""
-        outages = self.world.happenings(OUTAGES, job.name)
-        changes = [at for outage in outages for at in (outage.at, outage.end)]
-        due_at = 1.0
-        while True:
-            await self._until(due_at)
-            at = max(due_at, self.now())
-            kind = next((outage.kind for outage in outages if outage.at <= at < outage.end), None)
-            is_done = kind == "hang" or await self._engine.ping(job.name, is_success=kind is None)
-            due_at = min([at + job.every, *(change for change in changes if change > at)]) if is_done else at + 1.0
-
     async def _happen(self, event: Event) -> None:
         await self._until(event.at)
-        if event.kind == "clock":
-            self._set_back += event.seconds
-            self.record.acts.append(Act(self.now(), "clock", self.now()))
-        elif event.subject:
+        if event.cue:
+            await self.services.next_failure(event.cue)
+            await asyncio.sleep(event.delay)
+        if event.kind in CLOCK_STEPS:
+            self._set_back += event.seconds if event.kind == "clock" else -event.seconds
+            self.record.acts.append(Act(self.now(), event.kind, self.now()))
+        elif event.kind in OPERATIONS:
             await self._operate(event)
         else:
             if event.kind == "kill_in_delivery":
                 self._delivering.clear()
                 await self._delivering.wait()
-            async with self._machine:
-                await self._administer(event)
-
-    async def _administer(self, event: Event) -> None:
-        """Kill, back up or restore the engine."""
-        at = self.now()
-        if event.kind == "backup":
-            self._backup = self._engine.backup(), len(self._collector.entries)
-            self.record.acts.append(Act(at, "backup", at))
-        elif event.kind != "restore" or self._backup:
-            self.record.acts.append(Act(at, event.kind.partition("_")[0], at + event.seconds))
-            await self._engine.kill()
-            if event.kind == "restore":
-                self._engine.restore(self._backup[0])
-                self._collector.lose_entries(after=self._backup[1])
-            await asyncio.sleep(event.seconds)
-            await self._engine.start()
+            await self._installation.undergo(event)
 
     async def _operate(self, event: Event) -> None:
         """Act on a service, or on the incident of the latest message that named it as failing."""
+        await self._engine.is_reachable()
         at, engine, subject = self.now(), self._engine, frozenset([event.subject])
         if event.kind == "acknowledge_in_pager":
             self.record.acts.append(Act(at, event.kind, at, services=subject))

@@ -1,22 +1,22 @@
-"""The real canaries and the collector's real intake, joined in memory. Probes ask the world."""
+"""The real canaries and the collector's real intake, joined in memory."""
 
 import asyncio
 import math
+import shutil
 import time
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from unittest.mock import patch
 
 from prometheus_client import CollectorRegistry
 
-from canary.client.path import PathMap
-from canary.client.trace import Trace
+from canary import zone
 from canary.host import CanaryHost, Surroundings
-from canary.kinds.http import HttpCheck
+from canary.reporting.http import POST_TIMEOUT_SECONDS
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import build_report
-from canary.reporting.spool import Spool
 from canary.reporting.transport import SendResult
-from canary.reporting.transport_setup import ResultTransport
+from canary.reporting.transport_setup import spool_for
 from canary.schedule.plan import hosts
 from canary.self_check import selfcheck
 from collector.api.confirmation_requests import ConfirmationBoard
@@ -24,29 +24,40 @@ from collector.ingest import batch as ingest
 from collector.ingest.submission import Stored
 from collector.ledger.intake import Intake
 from fivenines_core.io.process_metrics import VERSION
-from fivenines_core.wire.observation import Phase
-from tests.worlds.world import OUTAGES
+from tests.worlds.processes import Process
 
-RESPONSE_SECONDS = 0.02
 IDLE_REPORT_SECONDS = 2.0
 """The collector takes a gap of more than three seconds for a lost uplink."""
 
 
-class Collector:
-    """The transport of every canary, and the feed of the engine."""
-
-    name = "collector"
+class Collector(Process):
+    """The transport of every canary, and the feed of the engine. It has stored whatever it has acknowledged."""
 
     def __init__(self, config) -> None:
-        self.entries, self.canaries = [], []
+        super().__init__("collector")
+        self.entries, self.canaries, self._is_up = [], [], True
         self._late_seconds = config.late_seconds
         self._intake = Intake(0, 0, 0.0, {}, {}, ())
         self._board = ConfirmationBoard(config.confirm_asks_per_minute, 0)
         self._lost = range(0)
         self._grew = asyncio.Event()
 
+    async def start(self) -> None:
+        """Take batches again."""
+        self._is_up = True
+
+    async def stop(self) -> None:
+        """Refuse connections."""
+        self._is_up = False
+
+    kill = stop
+
     async def offer(self, bound) -> SendResult:
         """Take a canary's batch into the feed, and ask the other canaries to confirm its failures."""
+        if not self._is_up:
+            return SendResult.NOT_TAKEN
+        if not await self.probe():
+            return SendResult.IN_DOUBT
         now, admitted = time.time(), []
         try:
             batch = ingest.read(bound.body)
@@ -58,12 +69,15 @@ class Collector:
         self._grew.set()
         for request in self._board.create_requests(stored.batch, now) if isinstance(stored, Stored) else ():
             for canary in self.canaries:
-                asyncio.get_running_loop().call_later(0.005, canary.on_confirmation_request, request)
+                canary.confirm(request)
         return SendResult.TAKEN
 
     async def probe(self) -> bool:
-        """Report that the collector is up."""
-        return True
+        """Return whether the collector is up and responds in time."""
+        if not self._unpaused.is_set():
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self.unpaused(), POST_TIMEOUT_SECONDS)
+        return self._is_up and self._unpaused.is_set()
 
     async def close(self) -> None:
         """Do nothing: there is no connection."""
@@ -83,59 +97,88 @@ class Collector:
         return self.entries[after : min(after + limit, self._lost.start) if after < self._lost.start else after + limit]
 
 
-class _QuietHost(CanaryHost):
-    """A host that reports its health less often, because each report costs the engine a step."""
+class CanaryProcess(Process):
+    """The canary of one location, with its state in ``folder``.
 
-    _reported_at = -math.inf
+    Unless it ``watches_itself``, its lag ticker stands still and it checks itself once. That is cheaper, and changes
+    nothing for a canary that is never paused.
+    """
+
+    def __init__(self, name: str, config, collector: Collector, folder: Path, *, watches_itself: bool) -> None:
+        super().__init__(name)
+        self._collector, self._folder, self._watches_itself = collector, folder, watches_itself
+        self._configure(config)
+
+    def _configure(self, config) -> None:
+        spool = config.spool.model_copy(update={"dir": self._folder})
+        self._config = config.model_copy(update={"spool": spool}).share_of(self.name)
+        self._report = build_report(self._config, self.name, VERSION)
+
+    async def start(self) -> None:
+        """Start with the latest configuration."""
+        surroundings = Surroundings(
+            all_hosts=hosts(self._config),
+            metrics=Metrics(CollectorRegistry()),
+            report=lambda: self._report,
+            build_transport=lambda config, host, boot, _: spool_for(config, host, boot, [self._collector]),
+            confirmations=lambda *_: (),
+        )
+        ticker = selfcheck.LagTicker if self._watches_itself else _IdleTicker
+        with patch.multiple(zone, CanaryHost=_QuietHost, LagTicker=ticker):
+            self._zone = _QuietZone(self._config, self.name, surroundings)
+        if not self._watches_itself:
+            self._zone.hosts[0].selfcheck._pause = _forever
+        self._spawn(self._zone.run())
+
+    def reload(self, config) -> None:
+        """Change the checks in place, or at the next start."""
+        self._configure(config)
+        self._call(lambda: self.is_running and self._zone.apply(self._config))
+
+    def confirm(self, request) -> None:
+        """Pass on the collector's request to repeat a probe."""
+        self._call(lambda: self.is_running and self._zone.hosts[0].on_confirmation_request(request), after=0.005)
+
+    async def stop(self) -> None:
+        """Stop as by SIGTERM."""
+        await self._cancel()
+        self._zone.close()
+
+    async def kill(self) -> None:
+        """Stop as by kill -9: whatever the canary writes while it unwinds is discarded."""
+        state = shutil.copytree(self._folder, self._folder.with_suffix(".killed"))
+        await self.stop()
+        shutil.rmtree(self._folder)
+        state.rename(self._folder)
+
+
+async def _forever(*_) -> None:
+    await asyncio.Event().wait()
+
+
+class _IdleTicker(selfcheck.LagTicker):
+    run = _forever
+
+
+class _QuietZone(zone.Zone):
+    _update_gauges = _forever
+
+
+class _QuietHost(CanaryHost):
+    """A host that reports an unchanged health less often, because each report costs the engine a step."""
+
+    _reported_at, _was_recused = -math.inf, False
 
     def _health(self):
-        if time.monotonic() - self._reported_at < IDLE_REPORT_SECONDS - 0.01 or not (health := super()._health()):
+        is_due = time.monotonic() - self._reported_at >= IDLE_REPORT_SECONDS - 0.01
+        if not (is_due or self.selfcheck.recused or self._was_recused) or not (health := super()._health()):
             return None
-        self._reported_at = time.monotonic()
+        self._reported_at, self._was_recused = time.monotonic(), health.recused
         return health
 
 
-def build_canaries(config, collector: Collector) -> list[CanaryHost]:
-    """Return a host for each location, reporting to the collector."""
-
-    def transport(_config, host, boot, _token):
-        return ResultTransport(Spool(host.name, host.zone, boot, [collector.name]), [collector], None)
-
-    config = config.model_copy(update={"spool": config.spool.model_copy(update={"dir": None})})
-    for host in hosts(config):
-        share = config.share_of(host.zone)
-        report = build_report(share, host.zone, VERSION)
-        surroundings = Surroundings(
-            all_hosts=hosts(config),
-            metrics=Metrics(CollectorRegistry()),
-            report=lambda report=report: report,
-            build_transport=transport,
-            confirmations=lambda *_: (),
-        )
-        collector.canaries.append(_QuietHost(share, host, surroundings, PathMap(share), selfcheck.LagTicker()))
-    return collector.canaries
-
-
 @contextmanager
-def probes_answered_by(world, now):
-    """Let every HTTP check get the response that its service gives at ``now()``."""
-    troubles = {service.name: world.happenings((*OUTAGES, "cut"), service.name) for service in world.services}
-    addresses = {service.name: f"{service.address}:80" for service in world.services}
-
-    async def attempt(check, probe) -> Trace:
-        at, trace = now(), Trace(phase=Phase.WAIT, address=addresses[check.service])
-        kind = next((event.kind for event in troubles[check.service] if event.at <= at < event.end), None)
-        if kind == "hang":
-            await asyncio.sleep(probe.deadline - time.monotonic())
-            trace.time_out()
-        else:
-            await asyncio.sleep(RESPONSE_SECONDS)
-            trace.phase, trace.status = Phase.HTTP, 200
-            if kind == "error" or (kind == "cut" and probe.tools.zone == "az1"):
-                trace.status = 500
-                trace.fail("unexpected_status")
-        trace.ended = time.monotonic()
-        return trace
-
-    with patch.object(HttpCheck, "attempt", attempt), patch.object(selfcheck, "CHECK_SECONDS", 1e6):
+def healthy_machine():
+    """Keep the real machine's sleep and open files out of the self-checks."""
+    with patch.multiple(selfcheck, suspended_seconds=float, _fd_usage=float):
         yield

@@ -1,4 +1,4 @@
-"""The record of a run: what the destinations received, and what people and the engine really did."""
+"""The record of a run: what destinations and services received, and what people and processes really did."""
 
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -16,10 +16,24 @@ class Request(NamedTuple):
     is_answered: bool = True
 
 
-class Act(NamedTuple):
-    """An event of a person or of the engine's machine, as it took place.
+class Hit(NamedTuple):
+    """A request that a service received. Its ``answer`` is ``ok``, ``error`` or ``hang``.
 
-    ``services`` were failing on the incident's screen, and ``others`` were listed there too.
+    For a job, it is the start of a run that gets ``stuck``.
+    """
+
+    at: float
+    service: str
+    location: str
+    answer: str
+    is_extra_check: bool = False
+
+
+class Act(NamedTuple):
+    """An event of a person or of a process of fivenines, as it took place.
+
+    ``services`` were failing on the incident's screen, and ``others`` were listed there too. What happened to the
+    canary of a ``location`` has a kind that begins with ``canary_``. A reload has ``edited`` a service.
     """
 
     at: float
@@ -28,6 +42,8 @@ class Act(NamedTuple):
     incident: str = ""
     services: frozenset[str] = frozenset()
     others: frozenset[str] = frozenset()
+    location: str = ""
+    edited: str = ""
 
 
 @dataclass
@@ -37,4 +53,5 @@ class Record:
     world: World
     requests: list[Request] = field(default_factory=list)
     acts: list[Act] = field(default_factory=list)
+    hits: list[Hit] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)

@@ -1,18 +1,19 @@
 """Shrink a world that breaks a promise, and tell what happened in it."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from tests.worlds.messages import read_messages
-from tests.worlds.oracle import Violation, judge
+from tests.worlds.oracle import Violation
 from tests.worlds.play import play
-from tests.worlds.record import Record
+from tests.worlds.record import Hit, Record
 from tests.worlds.world import Service, World
 
 MAX_MESSAGES = 14
+Judge = Callable[[Record], list[Violation]]
 
 
-def shrink(world: World, violation: Violation) -> tuple[Record, Violation]:
+def shrink(world: World, violation: Violation, judge: Judge) -> tuple[Record, Violation]:
     """Drop events, services and destinations for as long as the same rule is broken."""
     record, has_shrunk = play(world), True
     while has_shrunk:
@@ -36,14 +37,23 @@ def _simplifications(world: World, violation: Violation) -> Iterator:
     for destination in world.destinations:
         yield lambda world, name=destination.name: world.without_destination(name)
     yield lambda world: replace(world, is_shorthand=False)
-    if not any(event.kind == "cut" for event in world.events):
-        yield lambda world: replace(world, locations=1)
+    yield _with_one_location
+
+
+def _with_one_location(world: World) -> World:
+    needs_more = any(event.kind == "cut" or event.subject in ("az2", "az3") for event in world.events)
+    return world if needs_more else replace(world, locations=1)
 
 
 def _is_valid(world: World) -> bool:
-    """Return whether every service has a destination. Otherwise its pages would go to everybody."""
+    """Return whether every service has a destination. Otherwise its pages would go to everybody.
+
+    Each team must also keep a service through all reloads, or its destinations would go.
+    """
     is_routed = all(any(each.serves(service) for each in world.destinations) for service in world.services)
-    return bool(world.services) and is_routed
+    edited = {event.subject for event in world.events if event.kind in ("add", "remove")}
+    teams = {service.team for service in world.services if service.name not in edited}
+    return bool(teams) and is_routed and all(service.team in teams for service in world.services)
 
 
 def tell(record: Record, violations: list[Violation], most: int | None = MAX_MESSAGES) -> str:
@@ -59,13 +69,30 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
     until = max((each.at for each in violations), default=world.seconds) if most else world.seconds
     messages = [(each.at, f"    {each}") for each in read_messages(record) if each.at <= until]
     timeline = [(event.at, str(event)) for event in world.events] + (messages[-most:] if most else messages)
+    timeline += [] if most else [(hit.at, f"        {_describe_hit(hit)}") for hit in _changes(record.hits)]
     timeline += [(each.at, f"BROKEN {each.rule}: {each.text}") for each in violations]
     return "\n".join([*lines, *(f"{at:7.1f} s  {text}" for at, text in sorted(timeline, key=lambda line: line[0]))])
+
+
+def _changes(hits: list[Hit]) -> Iterator[Hit]:
+    """Yield the failed requests, and the two good ones that follow them."""
+    good = {}
+    for hit in hits:
+        check = hit.service, hit.location, hit.is_extra_check
+        good[check] = good.get(check, 2) + 1 if hit.answer == "ok" else 0
+        if good[check] <= 2:
+            yield hit
+
+
+def _describe_hit(hit: Hit) -> str:
+    return f"{hit.service}{'/extra' * hit.is_extra_check}{hit.location and f' from {hit.location}'}: {hit.answer}"
 
 
 def _describe(service: Service) -> str:
     probing = f"at {service.address}, within {service.within} s, page_after {service.page_after or 'default'}"
     details = [f"team {service.team}", f"every {service.every} s", "a job" if service.is_job else probing]
     details += [service.needs and f"needs {service.needs}", service.remind < 3600 and f"remind {service.remind} s"]
-    details += [] if service.is_job else [service.writes and "writes", not service.has_retries and "no retries"]
+    details += [] if service.is_job else [service.writes and "writes", service.has_extra_check and "an extra check"]
+    details += [] if service.is_job or service.retries is None else [f"retries {service.retries}"]
+    details += [service.run_seconds and f"runs for {service.run_seconds} s", service.has_run_ids and "with run ids"]
     return f"{service.name}: {', '.join(filter(None, details))}"

@@ -1,17 +1,32 @@
 """What was true in a world, what each destination believed, and how long the promises allow things to take."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
 from tests.worlds.messages import Message, read_messages
-from tests.worlds.record import Act, Record
-from tests.worlds.world import ABSENCES, JOB_GRACE_SECONDS, OUTAGES, Destination, Event, Service
+from tests.worlds.record import Act, Hit, Record
+from tests.worlds.world import (
+    ABSENCES,
+    CLOCK_STEPS,
+    JOB_GRACE_SECONDS,
+    OUTAGES,
+    STOPPED_SHARE,
+    Destination,
+    Event,
+    Service,
+)
 
 SLACK = 4.0
 """The time that a result may take to become a message. The promises leave it out."""
 RECOVERY, STAYS_DOWN, HOLD, RETURN = 10.0, 120.0, 600.0, 1800.0
 MAX_BACKOFF, RESPONSE_TIMEOUT = 60.0, 30.0
+LAPSE = 15.0
+"""A location's vote lapses after this much silence."""
+ENGINE_ABSENCES = ("kill", "restart", "restore", "pause")
+CANARY_STOPS = ("canary_kill", "canary_restart")
+CANARY_ABSENCES = (*CANARY_STOPS, "canary_pause")
 
 
 class Violation(NamedTuple):
@@ -47,12 +62,47 @@ class Truth:
         messages = read_messages(record)
         self.messages = {name: [each for each in messages if each.destination == name] for name in self.destinations}
         self.beliefs = {name: _beliefs(each, self.messages[name]) for name, each in self.destinations.items()}
+        self._hits = {name: [] for name in self.services}
+        for hit in record.hits:
+            self._hits[hit.service] += [] if hit.is_extra_check else [hit]
+        self._outages = {name: self._find_outages(service) for name, service in self.services.items()}
 
     # --- Services ---
 
+    def _find_outages(self, service: Service) -> list[Event]:
+        """Return the times in which a watched service gave no good response, and those in which a job failed."""
+        added = [act.end for act in self.edits(service, "add")] or [inf] * len(
+            self.world.happenings(("add",), service.name)
+        )
+        since, until = max(added, default=0.0), min((act.at for act in self.edits(service, "remove")), default=inf)
+        good = [hit.at for hit in self.record.hits if hit.service == service.name and hit.answer == "ok"]
+        outages = []
+        for event in self.world.happenings((*OUTAGES, "stuck"), service.name):
+            start, end = max(event.at, since), min(event.end, until)
+            if event.kind == "stuck":  # it has failed, for all to see, once its grace is over
+                start = (
+                    next((hit.at for hit in self.hits(service) if hit.at >= event.at - 0.001), inf) + JOB_GRACE_SECONDS
+                )
+            gasps = [at for at in good if start <= at < end] if event.kind == "last_gasp" else []
+            if outages and not service.is_job and start < min(end, outages[-1].end + 0.11):
+                start = outages.pop().at
+            spans = pairwise([start, *gasps, end])
+            outages += [replace(event, at=at, seconds=over - at) for at, over in spans if at < over]
+        return outages
+
+    def hits(self, service: Service) -> list[Hit]:
+        """Return the requests of a service's first check, which fails in each of its outages."""
+        return self._hits[service.name]
+
+    def is_lost(self, hit: Hit) -> bool:
+        """Return whether a request's canary may have ended before it had the result."""
+        seconds = self.services[hit.service].within if hit.answer == "hang" else 0.0
+        stops = self.acts(CANARY_STOPS, hit.at, self._stretched(hit.at, seconds + 0.1, ("canary_pause",)))
+        return any(act.location == hit.location and act.at >= hit.at for act in stops)
+
     def outages(self, service: Service, before: float = inf) -> list[Event]:
         """Return the outages of a service that began before a time."""
-        return [event for event in self.world.happenings(OUTAGES, service.name) if event.at < before]
+        return [event for event in self._outages[service.name] if event.at < before]
 
     def needed_by(self, service: Service) -> list[Service]:
         """Return the services that one needs, also through others."""
@@ -61,12 +111,38 @@ class Truth:
     def seconds_to_page(self, service: Service, at: float) -> float:
         """Return the longest time from a failure that is there at ``at`` to its page."""
         if service.is_job:
-            is_reported = any(each.kind == "error" and each.at == at for each in self.outages(service))
-            is_excused = is_reported is False and self.acts(("kill", "restore"))
-            return 0.0 if is_reported else service.every * (3 if is_excused else 1) + JOB_GRACE_SECONDS
+            is_reported = any(each.kind != "hang" and each.at == at for each in self.outages(service))
+            is_excused = is_reported is False and self.acts(ENGINE_ABSENCES)
+            missing = service.every * (3 if is_excused else 1) + JOB_GRACE_SECONDS
+            return service.run_seconds + (0.0 if is_reported else missing)
         had_short_outage = any(each.at + HOLD < at + service.every + 60 for each in self.outages(service, at))
         wait = service.page_after or (30 if had_short_outage else 3)
-        return wait + service.every * (1 if service.has_retries else 2) + 2 * service.within
+        return wait + service.every * (1 if service.retries != 0 else 2) + 2 * service.within
+
+    def due_once_seen(self, service: Service, outage: Event) -> float:
+        """Return the time by which retries have led from the first failed request to a page, or infinity.
+
+        They promise that for a service's first trouble, if they are unlimited or the two of a check that writes.
+        """
+        limit = service.retry_limit
+        hits = [hit for hit in self.hits(service) if outage.at <= hit.at < outage.end]
+        seen = next((hit for hit in hits if not self.is_lost(hit)), None)
+        is_first = outage is self.outages(service)[0] and not self.world.happenings(("cut",), service.name)
+        if service.is_job or not (seen and is_first) or (limit is not None and (limit < 2 or not service.writes)):
+            return inf
+        # Another location begins only when it is asked, a timeout later.
+        timeouts = 2 if self.world.locations == 1 else 3
+        seconds = (service.page_after or (3 if limit is None else 30)) + timeouts * service.within
+        due_at = self.after(seen.at, seconds)
+        for change in self.edits(service, "change", seen.at):
+            due_at = self.after(change.end, seconds) if change.at < due_at else due_at
+        absences = self.acts(CANARY_ABSENCES, seen.at - SLACK, due_at)
+        dead = {act.location for act in absences if act.at < seen.at and due_at < act.end}
+        is_alone = len(dead) == self.world.locations - 1
+        if limit is None:
+            return due_at
+        # A retry that is lost with its canary is spent, and so is one that another location has asked for.
+        return due_at if is_alone and not any(self.is_lost(hit) for hit in hits if hit.at < due_at) else inf
 
     def may_have_paged(self, service: Service, at: float) -> bool:
         """Return whether a service may have been down for its ``page_after`` by then.
@@ -76,14 +152,18 @@ class Truth:
         outages, cuts = self.outages(service, at), self.world.happenings(("cut",), service.name)
         if len(outages) + len(cuts) > 1 or any(cut.at < service.every + service.within for cut in cuts):
             return True
+        if (cuts and self.acts(CANARY_ABSENCES, until=at)) or (
+            service.is_job and self.acts(("clock_ahead",), until=at)
+        ):
+            return True
         wait = 0 if service.is_job else service.page_after or 3
         return any(min(outage.end, at) - outage.at >= wait for outage in outages)
 
     def seconds_to_recover(self, service: Service) -> float:
         """Return the longest time from the end of an outage until its recovery is confirmed."""
-        is_watched = service.has_retries and not service.writes and not self.acts(("restore",))
+        is_watched = service.retry_limit is None and not self.acts(("restore",))
         if service.is_job:
-            return RECOVERY + (service.every if self.acts(("restore",)) else 0)
+            return RECOVERY + service.run_seconds + (service.every if self.acts(("restore",)) else 0)
         # The results that a restore has lost can make an outage look like a partial failure, which ends later.
         spans = 3 * max(service.every, service.page_after or 30) if self.acts(("restore",)) else 0
         return (min(service.every, 60) if is_watched else service.every) + 2 * service.within + RECOVERY + spans
@@ -118,13 +198,21 @@ class Truth:
         """Return the acts of a kind that may apply to a service."""
         return [act for act in self.acts((kind,), since, until) if service.name in act.services | act.others]
 
+    def edits(self, service: Service, kind: str, since: float = -inf, until: float = inf) -> list[Act]:
+        """Return the reloads that did this to a service."""
+        return [act for act in self.acts((kind,), since, until) if act.edited == service.name]
+
+    def canary_starts(self, location: str) -> list[float]:
+        """Return the times at which a location's canary was started again."""
+        return [act.end - 0.001 for act in self.acts(CANARY_STOPS) if act.location == location]
+
     def is_surely_muted(self, service: Service, since: float, until: float) -> bool:
-        """Return whether one silence covers a service throughout. A restore may lose a silence."""
+        """Return whether one silence covers a service throughout. A restore or the clock may end it early."""
         return any(
             service.name in act.services
             and act.at < since
             and until < act.end - 1
-            and not self.acts(("restore",), act.at, until)
+            and not self.acts(("restore", "clock_ahead"), act.at, until)
             for act in self.acts(("silence",))
         )
 
@@ -178,10 +266,31 @@ class Truth:
 
     def after(self, at: float, seconds: float, destination: Destination | None = None) -> float:
         """Return the end of the first undisturbed span of this length, and the slack, that begins at ``at`` or later."""
-        for since, until in sorted(self._disturbances(destination)):
-            if since <= at + seconds + SLACK:
+        spans = self._disturbances(destination) + ([] if destination else self._blind_spans())
+        for since, until in sorted(spans):
+            if since <= self._stretched(at, seconds + SLACK):
                 at = max(at, until)
-        return at + seconds + SLACK
+        return self._stretched(at, seconds + SLACK)
+
+    def _stretched(self, at: float, seconds: float, stops: tuple[str, ...] = ("reload",)) -> float:
+        """Return the time by which fivenines has run for this long. Reloads and throttling only add their own time."""
+        end = at + seconds
+        for act in self.acts((*stops, "canary_throttle"), at):
+            if act.at <= end and act.kind in stops:
+                end += act.end - max(act.at, at)
+            elif act.at <= end:
+                end += (min(act.end, end) - max(act.at, at)) * STOPPED_SHARE / (1 - STOPPED_SHARE)
+        return end
+
+    def _blind_spans(self) -> list[tuple[float, float]]:
+        """Return the spans in which no canary probed, or the vote of one that left or came back was out of date."""
+        spans, absences = [], self.acts(CANARY_ABSENCES)
+        for act in absences:
+            away = [each for each in absences if each.at <= act.at < each.end]
+            is_last = len({each.location for each in away}) == self.world.locations
+            until = min(each.end for each in away) if is_last else min(act.end, act.at + LAPSE)
+            spans += [(act.at, until + SLACK), (act.end, act.end + SLACK)]
+        return spans
 
     def delivered_by(self, destination: Destination, at: float) -> float:
         """Return the time by which a message that is due at ``at`` has arrived."""
@@ -201,7 +310,7 @@ class Truth:
 
     def _disturbances(self, destination: Destination | None) -> list[tuple[float, float]]:
         """Return the spans in which the engine, or the destination until its next retry, was away."""
-        spans = [(act.at, act.end + SLACK) for act in self.acts(("kill", "restore", "clock"))]
+        spans = [(act.at, act.end + SLACK) for act in self.acts((*ENGINE_ABSENCES, *CLOCK_STEPS))]
         absences = self.world.happenings(ABSENCES, destination.name) if destination else []
         backoff = min(MAX_BACKOFF, sum(each.seconds + RESPONSE_TIMEOUT * (each.kind == "stall") for each in absences))
         return spans + [(each.at, each.end + backoff + RESPONSE_TIMEOUT * (each.kind == "stall")) for each in absences]

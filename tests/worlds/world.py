@@ -1,17 +1,22 @@
 """A world: its services, its destinations, what happens to them, and its ``fivenines.yaml``. Times count from its start."""
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 PAGERS = ("pagerduty", "alertmanager")
 FALLBACK_SECONDS = 20
 JOB_GRACE_SECONDS = 10
+STOPPED_SHARE = 0.4
 
 
 @dataclass(frozen=True)
 class Service:
-    """A service with one check, or a job that runs ``every`` so many seconds. ``page_after`` None is the default."""
+    """A service with a check and perhaps an extra one, or a job that runs ``every`` so many seconds.
+
+    None is the default of ``page_after`` and of ``retries``. A job with ``run_seconds`` reports its starts.
+    """
 
     name: str
     team: str = "red"
@@ -23,7 +28,15 @@ class Service:
     needs: str | None = None
     is_job: bool = False
     writes: bool = False
-    has_retries: bool = True
+    retries: int | None = None
+    has_extra_check: bool = False
+    run_seconds: int = 0
+    has_run_ids: bool = False
+
+    @property
+    def retry_limit(self) -> int | None:
+        """The documented number of extra requests for each planned probe, or None if only their rate is limited."""
+        return 2 if self.writes and self.retries is None else self.retries
 
 
 @dataclass(frozen=True)
@@ -49,12 +62,20 @@ class Destination:
 
 @dataclass(frozen=True, order=True)
 class Event:
-    """Something that happens to ``subject``, a service or a destination. ``STORY`` has the kinds."""
+    """Something that happens to ``subject``, a service, a destination or a process. ``STORY`` has the kinds.
+
+    A process is a location's canary, ``centre``, or without a name the engine. With a ``cue``, the event waits from
+    ``at`` until that service fails a request, and then for ``delay``.
+    """
 
     at: float
     kind: str
     subject: str = ""
     seconds: float = 0.0
+    cue: str = ""
+    delay: float = 0.0
+    period: float = 0.0
+    spares_extra_check: bool = False
 
     @property
     def end(self) -> float:
@@ -62,12 +83,16 @@ class Event:
         return self.at + self.seconds
 
     def __str__(self) -> str:
-        return STORY[self.kind].format(self.subject, f"{self.seconds:.0f} s")
+        text = STORY[self.kind].format(self.subject or "the engine", f"{self.seconds:.0f} s", self.period)
+        text += ", but not its extra check" if self.spares_extra_check else ""
+        return f"{self.delay:g} s after {self.cue} next fails a request, {text}" if self.cue else text
 
 
 STORY = {
     "error": "{} fails for {}",
     "hang": "{} hangs for {}",
+    "last_gasp": "{} answers once more and then hangs, for {}",
+    "stuck": "a run of {} starts, and takes {}",
     "cut": "one location cannot reach {} for {}",
     "503": "{} answers 503 for {}",
     "429": "{} answers 429 with Retry-After for {}",
@@ -77,13 +102,24 @@ STORY = {
     "resolve": "somebody resolves the incident of {}",
     "silence": "somebody silences {} for {}",
     "silence_button": "somebody presses Silence on the incident of {}, for {}",
-    "kill": "the engine is killed, and away for {1}",
+    "add": "a reload adds {}",
+    "remove": "a reload removes {}",
+    "change": "a reload changes {}",
+    "kill": "{} is killed, and away for {}",
+    "restart": "{} is stopped, and away for {}",
+    "pause": "{} is paused for {}",
+    "throttle": "{} stands still for 40 % of every {2:g} s, for {1}",
     "kill_in_delivery": "the engine is killed during its next delivery, and away for {1}",
     "backup": "a backup is taken",
     "restore": "the backup is restored, which takes {1}",
     "clock": "the clock is set back by {1}",
+    "clock_ahead": "the clock is set forward by {1}",
 }
-OUTAGES, ABSENCES = ("error", "hang"), ("503", "429", "stall")
+OUTAGES, ABSENCES = ("error", "hang", "last_gasp"), ("503", "429", "stall")
+CONDITIONS = (*OUTAGES, *ABSENCES, "cut", "stuck")
+"""The states of services and destinations. Each subject is in one at a time."""
+OPERATIONS = ("acknowledge", "acknowledge_in_pager", "resolve", "silence", "silence_button")
+RELOADS, PAUSES, CLOCK_STEPS = ("add", "remove", "change"), ("pause", "throttle"), ("clock", "clock_ahead")
 
 
 @dataclass(frozen=True)
@@ -106,13 +142,19 @@ class World:
         """Return the events of these kinds that happen to a service or a destination."""
         return [event for event in self.events if event.kind in kinds and event.subject == subject]
 
+    def configured(self, edits: Sequence[Event]) -> list[Service]:
+        """Return the services in the file after these reloads. One that a reload adds is not there before."""
+        absent = {event.subject for event in self.events if event.kind == "add" and event not in edits}
+        absent |= {event.subject for event in edits if event.kind == "remove"}
+        return [service for service in self.services if service.name not in absent]
+
     def without_service(self, name: str) -> "World":
         """Return the world without a service and its events."""
         services = [replace(each, needs=None) if each.needs == name else each for each in self.services]
         return replace(
             self,
             services=tuple(each for each in services if each.name != name),
-            events=tuple(event for event in self.events if event.subject != name),
+            events=tuple(event for event in self.events if name not in (event.subject, event.cue)),
         )
 
     def without_destination(self, name: str) -> "World":
@@ -126,13 +168,14 @@ class World:
         )
 
 
-def write_configuration(world: World, folder: Path) -> Path:
-    """Write the world's ``fivenines.yaml`` and its secrets, and return its path."""
-    services = {service.name: _service_settings(service) for service in world.services}
+def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ()) -> Path:
+    """Write the world's ``fivenines.yaml`` as it is after these reloads, and its secrets, and return its path."""
+    configured, changed = world.configured(edits), [event.subject for event in edits if event.kind == "change"]
+    services = {service.name: _service_settings(service, changed.count(service.name)) for service in configured}
     cfa = {"data_dir": str(folder / "cfa"), "destinations": [], "routes": []}
     for destination in world.destinations:
         settings = _address_settings(destination, folder)
-        served = [service.name for service in world.services if destination.serves(service)]
+        served = [service.name for service in configured if destination.serves(service)]
         if world.is_shorthand and destination.team:
             for name in served:
                 services[name].setdefault("notify", []).append({destination.kind: settings})
@@ -147,15 +190,19 @@ def write_configuration(world: World, folder: Path) -> Path:
     return path
 
 
-def _service_settings(service: Service) -> dict:
+def _service_settings(service: Service, revision: int) -> dict:
     settings = {"remind": f"{service.remind}s"} | ({"needs": service.needs} if service.needs else {})
     if service.is_job:
         timing = {"every": f"{service.every}s", "grace": f"{JOB_GRACE_SECONDS}s"}
+        settings |= {"objective": 0.9999 - revision / 1e6}
         return settings | {"heartbeat": timing | {"token": f"token-of-the-job-{service.name}"}}
-    check = {"post" if service.writes else "get": f"http://{service.address}/{service.name}"}
-    check |= {} if service.has_retries else {"retries": 0}
+    url = f"http://{service.address}/{service.name}"
+    options = {} if service.retries is None else {"retries": service.retries}
+    options |= {"headers": {"X-Revision": str(revision)}} if revision else {}
+    urls = [url, f"{url}/extra"] if service.has_extra_check else [url]
+    checks = [{"post" if service.writes else "get": each} | options for each in urls]
     settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}
-    return settings | {"checks": [check], "every": f"{service.every}s", "within": f"{service.within}s"}
+    return settings | {"checks": checks, "every": f"{service.every}s", "within": f"{service.within}s"}
 
 
 def _address_settings(destination: Destination, folder: Path) -> dict:

@@ -1,0 +1,107 @@
+"""The processes of fivenines in a world, and what is done to them.
+
+The *centre* is one process with the collector, the engine and the canary of ``az1``. The engine and that canary can
+also be hit alone, as when they run separately.
+"""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+from fivenines.config import load
+from tests.worlds.engine import EngineProcess
+from tests.worlds.probing import CanaryProcess, Collector
+from tests.worlds.record import Act, Record
+from tests.worlds.world import PAUSES, RELOADS, STOPPED_SHARE, Event, write_configuration
+
+RELOAD_SECONDS = 0.3
+
+
+class Installation:
+    """Starts, reloads, stops, kills and pauses the processes, and records when that really happened."""
+
+    def __init__(self, record: Record, folder: Path, now: Callable[[], float]) -> None:
+        self._record, self._world, self._folder, self._now = record, record.world, folder, now
+        self._edits: list[Event] = []
+        self._backup = None
+        config = load(write_configuration(self._world, folder, self._edits))
+        self._collector = Collector(config.collector)
+        self.engine = EngineProcess(config.cfa, self._collector)
+        paused = {each.subject.replace("centre", "az1") for each in self._world.events if each.kind in PAUSES}
+        self._canaries = {
+            zone: CanaryProcess(zone, config.canary, self._collector, folder / zone, watches_itself=zone in paused)
+            for zone in config.canary.zones
+        }
+        self._collector.canaries = list(self._canaries.values())
+
+    async def start(self) -> None:
+        """Start everything."""
+        for process in (self.engine, *self._canaries.values()):
+            await process.start()
+
+    async def shut_down(self) -> None:
+        """Kill what still runs. Raises what has ended a process earlier."""
+        async with AsyncExitStack() as stack:
+            for process in (self.engine, *self._canaries.values()):
+                if process.is_running:
+                    stack.push_async_callback(process.kill)
+
+    async def undergo(self, event: Event) -> None:
+        """Let an event happen, once its processes are free of earlier ones."""
+        targets = {"centre": [self._canaries["az1"], self._collector, self.engine]}
+        targets |= {zone: [canary] for zone, canary in self._canaries.items()}
+        processes = targets.get(event.subject, [self.engine])
+        async with AsyncExitStack() as locks:
+            for process in processes:
+                await locks.enter_async_context(process.lock)
+            if event.kind in RELOADS:
+                await self._reload(event)
+            elif event.kind == "backup":
+                self._backup = self.engine.backup(), len(self._collector.entries)
+                self._note("backup", 0.0, processes)
+            elif event.kind in PAUSES:
+                await self._pause(event, processes)
+            elif event.kind != "restore" or self._backup:
+                await self._restart(event, processes)
+
+    def _note(self, kind: str, seconds: float, processes: list) -> None:
+        at = self._now()
+        if self.engine in processes:
+            self._record.acts.append(Act(at, kind, at + seconds))
+        for zone in self._canaries.keys() & {process.name for process in processes}:
+            self._record.acts.append(Act(at, f"canary_{kind}", at + seconds, location=zone))
+
+    async def _reload(self, event: Event) -> None:
+        """Edit the file, restart the engine with it, and then change the canaries in place."""
+        self._edits.append(event)
+        config = load(write_configuration(self._world, self._folder, self._edits))
+        self._note("reload", RELOAD_SECONDS, [self.engine])
+        self._record.acts.append(Act(self._now(), event.kind, self._now() + RELOAD_SECONDS, edited=event.subject))
+        await self.engine.reload(config.cfa, RELOAD_SECONDS)
+        for canary in self._canaries.values():
+            canary.reload(config.canary)
+
+    async def _restart(self, event: Event, processes: list) -> None:
+        self._note(event.kind.partition("_")[0], event.seconds, processes)
+        await asyncio.gather(*(each.stop() if event.kind == "restart" else each.kill() for each in processes))
+        if event.kind == "restore":
+            self.engine.restore(self._backup[0])
+            self._collector.lose_entries(after=self._backup[1])
+        await asyncio.sleep(event.seconds)
+        for process in reversed(processes):
+            await process.start()
+
+    async def _pause(self, event: Event, processes: list) -> None:
+        self._note(event.kind, event.seconds, processes)
+        stopped = event.period * STOPPED_SHARE if event.kind == "throttle" else event.seconds
+        until = self._now() + event.seconds
+        while self._now() + stopped <= until:
+            for process in processes:
+                process.pause()
+            try:
+                await asyncio.sleep(stopped)
+            finally:
+                for process in processes:
+                    process.resume()
+            await asyncio.sleep(max(0.001, event.period - stopped))
