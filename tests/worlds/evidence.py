@@ -28,17 +28,19 @@ def unproven_recovery(truth: Truth, destination: Destination, belief: Belief) ->
     hits = [hit for hit in truth.hits(service) if hit.at < ending.at and not truth.is_lost(hit)]
     failed_at = next((hit.at for hit in hits if hit.answer != "ok"), inf)
     needed = RECOVERY - ROUNDING_SECONDS if service.retry_limit is None else 0.0
-    if failed_at < inf and _longest_health([hit for hit in hits if hit.at > failed_at]) < needed:
+    # Whatever had arrived when the failure was announced has not ended it.
+    since = truth.decided_from(belief.first) - service.within
+    if failed_at < inf and _longest_health([hit for hit in hits if hit.at > failed_at], since) < needed:
         yield Violation(ending.at, "unproven_recovery", f"{destination.name} is told that {service.name} is back")
 
 
-def _longest_health(hits: list[Hit]) -> float:
-    """Return the longest time from one good response to another, in which the second's location had no failure."""
+def _longest_health(hits: list[Hit], since: float) -> float:
+    """Return the longest time from one good response to another after ``since``, with no failure at its location."""
     longest, good_since = -inf, dict.fromkeys((hit.location for hit in hits), inf)
     for hit in hits:
         if hit.answer == "ok":
-            good_since = {location: min(since, hit.at) for location, since in good_since.items()}
-            longest = max(longest, hit.at - good_since[hit.location])
+            good_since = {location: min(at, hit.at) for location, at in good_since.items()}
+            longest = max(longest, hit.at - good_since[hit.location]) if hit.at >= since else longest
         else:
             good_since[hit.location] = inf
     return longest

@@ -156,7 +156,7 @@ def _why_needless(truth: Truth, destination: Destination, service: Service, page
         return None
     if len(outages) != 1:
         return "return" if _is_short_return(truth, destination, service, page) else None
-    if destination.name == "manager" and page.at < _first_failure_at(truth, page) + truth.world.escalation:
+    if destination.name == "manager" and page.at < _earliest_escalation(truth, page):
         return "early"
     if _is_repeated(truth, destination, service, page):
         return "repeated"
@@ -183,6 +183,13 @@ def _is_short_return(truth: Truth, destination: Destination, service: Service, p
         for belief in truth.beliefs[destination.name]
         if belief.until < page.at
     )
+
+
+def _earliest_escalation(truth: Truth, page: Message) -> float:
+    """Only the time of day outlives a process, so after a restart a step forward counts as time waited."""
+    has_restarted = truth.acts(("kill", "restart", "reload"), until=page.at)
+    steps = [event.seconds for event in truth.world.happenings(("clock_ahead",), "") if event.at < page.at]
+    return _first_failure_at(truth, page) + truth.world.escalation - (sum(steps) if has_restarted else 0)
 
 
 def _first_failure_at(truth: Truth, page: Message) -> float:

@@ -108,7 +108,7 @@ STORY = {
     "kill": "{} is killed, and away for {}",
     "restart": "{} is stopped, and away for {}",
     "pause": "{} is paused for {}",
-    "throttle": "{} stands still for 40 % of every {2:g} s, for {1}",
+    "throttle": "{0} stands still for 40 % of every {2:g} s, for {1}",
     "kill_in_delivery": "the engine is killed during its next delivery, and away for {1}",
     "backup": "a backup is taken",
     "restore": "the backup is restored, which takes {1}",
