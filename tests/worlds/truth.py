@@ -131,8 +131,9 @@ class Truth:
         if service.is_job or not (seen and is_first) or (limit is not None and (limit < 2 or not service.writes)):
             return inf
         # Another location begins only when it is asked, a timeout later.
-        timeouts = 2 if self.world.locations == 1 else 3
-        seconds = (service.page_after or (3 if limit is None else 30)) + timeouts * service.within
+        timeouts = (2 if self.world.locations == 1 else 3) * service.within
+        timeouts = timeouts if any(hit.answer == "hang" for hit in hits) else min(timeouts, LAPSE)
+        seconds = (service.page_after or (3 if limit is None else 30)) + timeouts
         due_at = self.after(seen.at, seconds)
         for change in self.edits(service, "change", seen.at):
             due_at = self.after(change.end, seconds) if change.at < due_at else due_at
