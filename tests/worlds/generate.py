@@ -22,9 +22,14 @@ def generate(seed: int) -> World:
     if world.seconds >= 1000 or len(world.services) > 8 or rng.random() < 0.42:
         return world
     # Few plots stay, or hardly any rule would be free of excuses.
-    services = rng.sample(world.services, rng.choice([1, 1, 2]))
-    names, keeps_plots = {service.name for service in services}, rng.random() < 0.4
+    keeps_plots = rng.random() < 0.3
+    world = world if keeps_plots else replace(world, services=world.services[:3])
+    services = rng.sample(world.services, rng.choice([1, 2, 2]))
+    names = {service.name for service in services}
     events = [event for event in world.events if keeps_plots and event.subject not in names]
+    teams = {service.team for service in world.services}
+    for destination in [each for each in world.destinations if each.team not in (*teams, "all", None)]:
+        world = world.without_destination(destination.name)
     world = replace(world, events=tuple(events), seconds=world.seconds if keeps_plots else 0)
     for service in services:
         world = add_mishap(rng, world, service)
@@ -113,7 +118,7 @@ def _alone(rng, world, service, at):
 
 
 def _blip(rng, world, service, at):
-    return [Event(at, rng.choice(OUTAGES), service.name, rng.uniform(0.3, 1.0) * (service.page_after or 3))]
+    return [Event(at, rng.choice(["error", "hang"]), service.name, rng.uniform(0.3, 1.0) * (service.page_after or 3))]
 
 
 def _together(rng, world, service, at):

@@ -8,7 +8,7 @@ from random import Random
 
 from tests.worlds.world import JOB_GRACE_SECONDS, Event, Service, World
 
-USERS_TIMINGS = ((10, 5), (20, 20), (30, 10), (60, 10), (60, 10), (60, 20), (60, 30), (3600, 10), (3600, 30))
+USERS_TIMINGS = ((5, 20), (10, 5), (20, 20), (30, 10), (60, 10), (60, 10), (60, 20), (60, 30), (3600, 10), (3600, 30))
 FOREVER = 10_000.0
 
 
@@ -109,6 +109,7 @@ def _retrying(rng, world, service, at):
 def _dying(rng, world, service, at):
     """Canaries die for long or for good: before the outage with a good vote, or in it with a failing one."""
     world = replace(world, locations=max(world.locations, rng.choice([2, 2, 3])))
+    world = _with_service(world, replace(service, quorum=rng.choice([None, None, 1])))
     if rng.random() < 0.6:
         at = max(at, 6.0)
         died_at, outage = rng.uniform(max(2.0, at - 25), at - 1), _outage(rng, service, at, 25)
@@ -122,6 +123,34 @@ def _dying(rng, world, service, at):
     return _with(
         world, outage, *events, *([Event(at + 1, "change", service.name)] if service.every == 3600 and at else [])
     )
+
+
+def _minority(rng, world, service, at):
+    """One location cannot reach the service. It may die with that vote before another cannot, or another is away."""
+    world = replace(world, locations=rng.choice([max(2, world.locations), 3]))
+    cut = _outage(rng, service, max(at, 6.0), kinds=("cut",))
+    # A change has an hourly check probed.
+    events = [cut, *([Event(cut.at + 1, "change", service.name)] if service.every == 3600 else [])]
+    if world.locations == 3 and rng.random() < 0.6:
+        second = replace(_outage(rng, service, cut.end + 5, kinds=("cut",)), location="az2")
+        death = Event(cut.end - rng.uniform(1, 12), "kill", "az1", FOREVER)
+        return _with(world, *events, death, second, Event(second.at + 20, "change", service.name))
+    seconds = rng.choice([3, 8, FOREVER] if world.locations == 3 else [3, 8])
+    return _with(world, *events, Event(rng.uniform(cut.at, cut.end), rng.choice(["kill", "pause"]), "az2", seconds))
+
+
+def _faltering(rng, world, service, at):
+    """Single probes fail during a recovery. Those that hang end after later ones have succeeded."""
+    service = replace(service, every=rng.choice([2, 5]), within=rng.choice([10, 20]), page_after=3)
+    first = _outage(rng, service, max(at, 10.0), -2 * service.within, ("error",))
+    relapse = Event(first.end + rng.uniform(2, 8), rng.choice(["hang", "hang", "error"]), service.name, service.every)
+    return _with(_with_service(world, service), first, relapse)
+
+
+def _overloaded(rng, world, service, at):
+    """The service asks for a pause, which a restart must not forget."""
+    restart = _after(at, service.name, rng.uniform(1, 15), rng.choice(["kill", "restart"]), "centre", seconds=1)
+    return _with(world, _outage(rng, service, at, 30, ("busy",)), *([restart] if rng.random() < 0.5 else []))
 
 
 def _pausing(rng, world, service, at):
@@ -169,4 +198,4 @@ def _job_runs(rng, world, service, at):
 
 
 PLOTS = {_reloading: 3, _editing: 1.5, _retrying: 4, _dying: 3, _pausing: 2, _throttling: 1.5}
-PLOTS |= {_turning: 3, _stepping: 1, _job_runs: 2.5}
+PLOTS |= {_turning: 2.5, _faltering: 1.5, _minority: 2, _overloaded: 1, _stepping: 1, _job_runs: 2.5}

@@ -5,15 +5,16 @@
 3. There is no page for a muted service or a blip, and news is repeated only after a crash or a lost response.
 4. Nothing about one service prevents or delays a message about another. So every rule looks at one service.
 
-``evidence.py`` has the rules about the requests that services receive.
+``evidence.py`` and ``probes.py`` have the rules about the requests that services receive.
 """
 
 import re
 from collections.abc import Iterator
 
-from tests.worlds.evidence import excess_requests, unproven_recovery
+from tests.worlds.evidence import unproven_recovery
 from tests.worlds.messages import Message
 from tests.worlds.owed import unpaid
+from tests.worlds.probes import wrong_probes
 from tests.worlds.record import Record
 from tests.worlds.truth import RETURN, SLACK, STAYS_DOWN, Belief, Truth, Violation
 from tests.worlds.world import Destination, Event, Service
@@ -27,7 +28,7 @@ def judge(record: Record) -> list[Violation]:
     """Return the broken promises, earliest first."""
     truth = Truth(record)
     violations = [Violation(record.world.seconds, "no_exception", error) for error in record.errors[:1]]
-    violations += [*unpaid(truth), *excess_requests(truth)]
+    violations += [*unpaid(truth), *wrong_probes(truth)]
     for destination in record.world.destinations:
         for belief in truth.beliefs[destination.name]:
             if _is_paged_for(truth, destination, belief):

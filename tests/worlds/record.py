@@ -17,8 +17,9 @@ class Request(NamedTuple):
 
 
 class Hit(NamedTuple):
-    """A request that a service received. Its ``answer`` is ``ok``, ``error`` or ``hang``.
+    """A request that a service received. Its ``answer`` is ``ok``, ``error``, ``busy`` or ``hang``.
 
+    ``revision`` counts the changes that its check has had.
     For a job, it is the start of a run that gets ``stuck``.
     """
 
@@ -27,6 +28,7 @@ class Hit(NamedTuple):
     location: str
     answer: str
     is_extra_check: bool = False
+    revision: int = 0
 
 
 class Act(NamedTuple):

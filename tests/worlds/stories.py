@@ -94,5 +94,6 @@ def _describe(service: Service) -> str:
     details += [service.needs and f"needs {service.needs}", service.remind < 3600 and f"remind {service.remind} s"]
     details += [] if service.is_job else [service.writes and "writes", service.has_extra_check and "an extra check"]
     details += [] if service.is_job or service.retries is None else [f"retries {service.retries}"]
+    details += [service.quorum and f"quorum {service.quorum}"]
     details += [service.run_seconds and f"runs for {service.run_seconds} s", service.has_run_ids and "with run ids"]
     return f"{service.name}: {', '.join(filter(None, details))}"

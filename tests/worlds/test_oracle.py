@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from tests.worlds.oracle import judge
-from tests.worlds.record import Act, Record, Request
+from tests.worlds.record import Act, Hit, Record, Request
 from tests.worlds.world import Destination, Event, Service, World
 
 OAK, ELM = Service("oak"), Service("elm")
@@ -41,10 +41,12 @@ def act(at, kind, seconds=0):
 
 
 def broken(*story, services=(OAK, ELM), destinations=(CHAT,), **settings):
-    """Return the rules that a story of events, acts and requests breaks."""
-    events, acts, requests = (sorted(each for each in story if type(each) is kind) for kind in (Event, Act, Request))
+    """Return the rules that a story of events, acts and requests breaks. It may leave out all probes."""
+    kinds = Event, Act, Request, Hit
+    events, acts, requests, hits = (sorted(each for each in story if type(each) is kind) for kind in kinds)
     world = World(services, destinations, tuple(events), **settings)
-    return {violation.rule for violation in judge(Record(world, requests, acts))}
+    rules = {violation.rule for violation in judge(Record(world, requests, acts, hits))}
+    return rules if hits else rules - {"first_probe"}
 
 
 PAGE, RESOLVED = chat(28, "PAGE oak: HTTP 500"), chat(132, "RESOLVED oak: back")

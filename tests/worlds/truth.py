@@ -12,6 +12,7 @@ from tests.worlds.world import (
     CLOCK_STEPS,
     JOB_GRACE_SECONDS,
     OUTAGES,
+    RETRY_AFTER_SECONDS,
     STOPPED_SHARE,
     Destination,
     Event,
@@ -117,7 +118,15 @@ class Truth:
             return service.run_seconds + (0.0 if is_reported else missing)
         had_short_outage = any(each.at + HOLD < at + service.every + 60 for each in self.outages(service, at))
         wait = service.page_after or (30 if had_short_outage else 3)
-        return wait + service.every * (1 if service.retries != 0 else 2) + 2 * service.within
+        return (
+            wait + service.every * (1 if service.retries != 0 else 2) + 2 * service.within + self._retry_after(service)
+        )
+
+    def _retry_after(self, service: Service) -> float:
+        return RETRY_AFTER_SECONDS if self.world.happenings(("busy",), service.name) else 0.0
+
+    def _has_hung(self, service: Service) -> bool:
+        return bool(self.world.happenings(("hang", "last_gasp"), service.name))
 
     def due_once_seen(self, service: Service, outage: Event) -> float:
         """Return the time by which retries have led from the first failed request to a page, or infinity.
@@ -130,10 +139,12 @@ class Truth:
         is_first = outage is self.outages(service)[0] and not self.world.happenings(("cut",), service.name)
         if service.is_job or not (seen and is_first) or (limit is not None and (limit < 2 or not service.writes)):
             return inf
-        # Another location begins only when it is asked, a timeout later.
-        timeouts = (2 if self.world.locations == 1 else 3) * service.within
-        timeouts = timeouts if any(hit.answer == "hang" for hit in hits) else min(timeouts, LAPSE)
-        seconds = (service.page_after or (3 if limit is None else 30)) + timeouts
+        # Another location begins only when it is asked, one timeout later.
+        timeouts = (2 if self.world.locations == 1 else 3) * service.within * self._has_hung(service)
+        # A failure that was seen while something was away counts once its location has been back for a while.
+        settling = LAPSE if self.acts((*ENGINE_ABSENCES, *CANARY_ABSENCES), until=outage.end) else 0.0
+        seconds = (service.page_after or (3 if limit is None else 30)) + max(timeouts, settling)
+        seconds += self._retry_after(service) * self.world.locations
         due_at = self.after(seen.at, seconds)
         for change in self.edits(service, "change", seen.at):
             due_at = self.after(change.end, seconds) if change.at < due_at else due_at
@@ -148,17 +159,29 @@ class Truth:
     def may_have_paged(self, service: Service, at: float) -> bool:
         """Return whether a service may have been down for its ``page_after`` by then.
 
-        Several blips add up, and may look like one outage. A lone location pages until the others have a result.
+        Several blips add up, and may look like one outage.
         """
         outages, cuts = self.outages(service, at), self.world.happenings(("cut",), service.name)
-        if len(outages) + len(cuts) > 1 or any(cut.at < service.every + service.within for cut in cuts):
-            return True
-        if (cuts and self.acts(CANARY_ABSENCES, until=at)) or (
-            service.is_job and self.acts(("clock_ahead",), until=at)
+        if len(outages) + bool(cuts) > 1 or (
+            cuts and any(self._may_be_quorum(service, cuts, t) for t in range(int(at) + 1))
         ):
+            return True
+        if service.is_job and self.acts(("clock_ahead",), until=at):
             return True
         wait = 0 if service.is_job else service.page_after or 3
         return any(min(outage.end, at) - outage.at >= wait for outage in outages)
+
+    def _may_be_quorum(self, service: Service, cuts: list[Event], at: float) -> bool:
+        """Return whether the living locations that are cut off may outnumber those that surely vote for the service."""
+        stale = service.every + service.within + SLACK
+        absences = self.acts(CANARY_ABSENCES, at - stale, at)
+        dead = {act.location for act in absences if act.at + LAPSE + SLACK < at < act.end}
+        failing = {cut.location for cut in cuts if cut.at <= at < cut.end + stale} - dead
+        # A short absence costs no vote, unless it costs a probe that is not made up for.
+        unsure = {act.location for act in absences if act.end - act.at > LAPSE - 5 or service.retry_limit is not None}
+        good = {hit.location for hit in self.hits(service) if hit.answer == "ok" and hit.at < at - 1}
+        is_forgotten = self.acts(("restore", *CLOCK_STEPS), until=at)
+        return len(failing) > (0 if is_forgotten else len(good - failing - unsure - dead))
 
     def seconds_to_recover(self, service: Service) -> float:
         """Return the longest time from the end of an outage until its recovery is confirmed."""
@@ -167,7 +190,8 @@ class Truth:
             return RECOVERY + service.run_seconds + (service.every if self.acts(("restore",)) else 0)
         # The results that a restore has lost can make an outage look like a partial failure, which ends later.
         spans = 3 * max(service.every, service.page_after or 30) if self.acts(("restore",)) else 0
-        return (min(service.every, 60) if is_watched else service.every) + 2 * service.within + RECOVERY + spans
+        timeouts = 0 if is_watched and not self._has_hung(service) else 2 * service.within
+        return (min(service.every, 60) if is_watched else service.every) + timeouts + RECOVERY + spans
 
     def recovered_by(self, service: Service, outage: Event, *, is_held: bool) -> float:
         """Return the time by which an outage is known to be over. A return ``is_held`` open for ten healthy minutes."""
@@ -202,10 +226,6 @@ class Truth:
     def edits(self, service: Service, kind: str, since: float = -inf, until: float = inf) -> list[Act]:
         """Return the reloads that did this to a service."""
         return [act for act in self.acts((kind,), since, until) if act.edited == service.name]
-
-    def canary_starts(self, location: str) -> list[float]:
-        """Return the times at which a location's canary was started again."""
-        return [act.end - 0.001 for act in self.acts(CANARY_STOPS) if act.location == location]
 
     def is_surely_muted(self, service: Service, since: float, until: float) -> bool:
         """Return whether one silence covers a service throughout. A restore or the clock may end it early."""

@@ -1,5 +1,6 @@
 """The fourth promise for reloads: a world sends the same about its services with and without reloads of others."""
 
+from collections.abc import Iterator
 from dataclasses import replace
 from itertools import zip_longest
 from random import Random
@@ -21,7 +22,7 @@ TOLERANCE_SECONDS = 2.0
 
 
 class News(NamedTuple):
-    """What a message says about one service."""
+    """What a message says about one service, or a request to it."""
 
     at: float
     what: str
@@ -38,30 +39,36 @@ def reloaded_world(seed: int) -> World:
 
 
 def differences(reloaded: Record) -> list[Violation]:
-    """Play the world again without its reloads, and return where a destination heard something else of a service."""
+    """Play the world again without its reloads, and return where a destination or a service got something else."""
     world = reloaded.world
     events = tuple(event for event in world.events if event.subject not in BYSTANDERS)
-    quiet, news, found = (
-        _news(play(replace(world, services=tuple(world.configured(())), events=events))),
-        _news(reloaded),
-        [],
-    )
-    for key in sorted(quiet.keys() | news.keys()):
-        for expected, got in zip_longest(
-            quiet.get(key, ()), news.get(key, ()), fillvalue=News(world.seconds, "nothing")
-        ):
+    quiet = play(replace(world, services=tuple(world.configured(())), events=events))
+    messages = _compare("twin_messages", _news(quiet), _news(reloaded), TOLERANCE_SECONDS, world.seconds)
+    return sorted([*messages, *_compare("twin_probes", _probes(quiet), _probes(reloaded), 0.1, world.seconds)])
+
+
+def _compare(rule: str, quiet: dict, reloaded: dict, tolerance: float, until: float) -> Iterator[Violation]:
+    """Yield the first difference for each receiver."""
+    for key in sorted(quiet.keys() | reloaded.keys()):
+        for expected, got in zip_longest(quiet.get(key, ()), reloaded.get(key, ()), fillvalue=News(until, "nothing")):
             at = min(expected.at, got.at)
-            is_same = expected.what == got.what and abs(expected.at - got.at) <= TOLERANCE_SECONDS
-            if not is_same and at < world.seconds - TOLERANCE_SECONDS:
-                text = f"{key[0]} gets {got.what} about {key[1]} at {got.at:.1f} s"
-                found.append(
-                    Violation(at, "twins", f"{text}, but without reloads {expected.what} at {expected.at:.1f} s")
-                )
+            if at < until - tolerance and (expected.what != got.what or abs(expected.at - got.at) > tolerance):
+                text = f"{got.what} at {got.at:.1f} s, but without reloads {expected.what} at {expected.at:.1f} s"
+                yield Violation(at, rule, f"{' '.join(key)}: {text}")
                 break
-    return sorted(found)
 
 
-def _news(record: Record) -> dict[tuple[str, str], list[News]]:
+def _probes(record: Record) -> dict[tuple[str, ...], list[News]]:
+    """Return the requests of each check from each location."""
+    probes = {}
+    for hit in record.hits:
+        if hit.location and hit.service not in BYSTANDERS:
+            check = hit.service + "/extra" * hit.is_extra_check
+            probes.setdefault((check, "from", hit.location), []).append(News(hit.at, "a request"))
+    return probes
+
+
+def _news(record: Record) -> dict[tuple[str, ...], list[News]]:
     """Return what each destination heard of each service. An update that only repeats its state is no news."""
     news, named = {}, {}
     for message in read_messages(record):
@@ -69,7 +76,7 @@ def _news(record: Record) -> dict[tuple[str, str], list[News]]:
         alert |= message.failing
         is_bare = not (message.failing or message.recovered)  # a pager's event has only the key
         for name in sorted(alert if is_bare else message.failing | message.recovered):
-            heard = news.setdefault((message.destination, name), [])
+            heard = news.setdefault((message.destination, "about", name), [])
             what = message.kind if is_bare or name in message.failing else "recovered"
             is_repeat = (
                 heard

@@ -8,6 +8,7 @@ from pathlib import Path
 PAGERS = ("pagerduty", "alertmanager")
 FALLBACK_SECONDS = 20
 JOB_GRACE_SECONDS = 10
+RETRY_AFTER_SECONDS = 20
 STOPPED_SHARE = 0.4
 
 
@@ -15,7 +16,7 @@ STOPPED_SHARE = 0.4
 class Service:
     """A service with a check and perhaps an extra one, or a job that runs ``every`` so many seconds.
 
-    None is the default of ``page_after`` and of ``retries``. A job with ``run_seconds`` reports its starts.
+    None is the default of ``page_after``, ``retries`` and ``quorum``. A job with ``run_seconds`` reports its starts.
     """
 
     name: str
@@ -29,6 +30,7 @@ class Service:
     is_job: bool = False
     writes: bool = False
     retries: int | None = None
+    quorum: int | None = None
     has_extra_check: bool = False
     run_seconds: int = 0
     has_run_ids: bool = False
@@ -65,7 +67,7 @@ class Event:
     """Something that happens to ``subject``, a service, a destination or a process. ``STORY`` has the kinds.
 
     A process is a location's canary, ``centre``, or without a name the engine. With a ``cue``, the event waits from
-    ``at`` until that service fails a request, and then for ``delay``.
+    ``at`` until that service fails a request, and then for ``delay``. Only a cut has a ``location``.
     """
 
     at: float
@@ -76,6 +78,7 @@ class Event:
     delay: float = 0.0
     period: float = 0.0
     spares_extra_check: bool = False
+    location: str = "az1"
 
     @property
     def end(self) -> float:
@@ -83,7 +86,9 @@ class Event:
         return self.at + self.seconds
 
     def __str__(self) -> str:
-        text = STORY[self.kind].format(self.subject or "the engine", f"{self.seconds:.0f} s", self.period)
+        text = STORY[self.kind].format(
+            self.subject or "the engine", f"{self.seconds:.0f} s", self.period, self.location
+        )
         text += ", but not its extra check" if self.spares_extra_check else ""
         return f"{self.delay:g} s after {self.cue} next fails a request, {text}" if self.cue else text
 
@@ -93,7 +98,8 @@ STORY = {
     "hang": "{} hangs for {}",
     "last_gasp": "{} answers once more and then hangs, for {}",
     "stuck": "a run of {} starts, and takes {}",
-    "cut": "one location cannot reach {} for {}",
+    "busy": "{} answers 503 with Retry-After for {}",
+    "cut": "{3} cannot reach {0} for {1}",
     "503": "{} answers 503 for {}",
     "429": "{} answers 429 with Retry-After for {}",
     "stall": "{} takes messages and does not answer for {}",
@@ -115,7 +121,7 @@ STORY = {
     "clock": "the clock is set back by {1}",
     "clock_ahead": "the clock is set forward by {1}",
 }
-OUTAGES, ABSENCES = ("error", "hang", "last_gasp"), ("503", "429", "stall")
+OUTAGES, ABSENCES = ("error", "hang", "last_gasp", "busy"), ("503", "429", "stall")
 CONDITIONS = (*OUTAGES, *ABSENCES, "cut", "stuck")
 """The states of services and destinations. Each subject is in one at a time."""
 OPERATIONS = ("acknowledge", "acknowledge_in_pager", "resolve", "silence", "silence_button")
@@ -202,6 +208,7 @@ def _service_settings(service: Service, revision: int) -> dict:
     urls = [url, f"{url}/extra"] if service.has_extra_check else [url]
     checks = [{"post" if service.writes else "get": each} | options for each in urls]
     settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}
+    settings |= {"quorum": service.quorum} if service.quorum else {}
     return settings | {"checks": checks, "every": f"{service.every}s", "within": f"{service.within}s"}
 
 
