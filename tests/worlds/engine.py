@@ -19,6 +19,7 @@ from cfa.engine.state.database import StateStore
 from cfa.process import Ports, build
 from dashboards.console.incident import silence_scope
 from dashboards.console.payloads.incidents import Incident
+from fivenines.embedded.removed import with_removed
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.wire.ping import Ping
 from tests.worlds.processes import Process
@@ -53,7 +54,7 @@ class EngineProcess(Process):
     def __init__(self, config, feed) -> None:
         super().__init__("engine")
         self._config, self._feed = config, feed
-        self._path: Path = config.data_dir / "cfa.sqlite"
+        self._path: Path = config.cfa.data_dir / "cfa.sqlite"
         self._reloaded = asyncio.Event()
         self._reloaded.set()
 
@@ -72,7 +73,7 @@ class EngineProcess(Process):
         )
         self._stack = AsyncExitStack()
         store = self._stack.enter_context(StateStore(self._path))
-        self._built = await self._stack.enter_async_context(build(self._config, store, ports))
+        self._built = await self._stack.enter_async_context(build(with_removed(self._config), store, ports))
         for name in IDLE_TASKS:
             self._built.jobs.pop(name, None)
         self._spawn(self._built.run())

@@ -22,8 +22,10 @@ def generate(seed: int) -> World:
     if world.seconds >= 1000 or len(world.services) > 8 or rng.random() < 0.42:
         return world
     # Few plots stay, or hardly any rule would be free of excuses.
-    keeps_plots = rng.random() < 0.3
-    world = world if keeps_plots else replace(world, services=world.services[:3])
+    keeps_plots = rng.random() < 0.2
+    world = (
+        world if keeps_plots else replace(world, services=world.services[:3], locations=rng.choice([*[1] * 6, 2, 3]))
+    )
     services = rng.sample(world.services, rng.choice([1, 2, 2]))
     names = {service.name for service in services}
     events = [event for event in world.events if keeps_plots and event.subject not in names]
@@ -35,7 +37,7 @@ def generate(seed: int) -> World:
         world = add_mishap(rng, world, service)
     added = world.events[len(events) :]
     calm_at = max(event.at + event.delay + event.seconds % FOREVER for event in added)
-    world = replace(world, seconds=max(world.seconds, round(calm_at) + rng.choice([30, 90, 140])))
+    world = replace(world, seconds=max(world.seconds, round(calm_at) + rng.choice([20, 60, 100])))
     return replace(world, events=_possible(world, world.events))
 
 

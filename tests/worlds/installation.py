@@ -27,7 +27,7 @@ class Installation:
         self._backup = None
         config = load(write_configuration(self._world, folder, self._edits))
         self._collector = Collector(config.collector)
-        self.engine = EngineProcess(config.cfa, self._collector)
+        self.engine = EngineProcess(config, self._collector)
         paused = {each.subject.replace("centre", "az1") for each in self._world.events if each.kind in PAUSES}
         self._canaries = {
             zone: CanaryProcess(zone, config.canary, self._collector, folder / zone, watches_itself=zone in paused)
@@ -78,7 +78,7 @@ class Installation:
         config = load(write_configuration(self._world, self._folder, self._edits))
         self._note("reload", RELOAD_SECONDS, [self.engine])
         self._record.acts.append(Act(self._now(), event.kind, self._now() + RELOAD_SECONDS, edited=event.subject))
-        await self.engine.reload(config.cfa, RELOAD_SECONDS)
+        await self.engine.reload(config, RELOAD_SECONDS)
         for canary in self._canaries.values():
             canary.reload(config.canary)
 

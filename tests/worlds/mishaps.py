@@ -29,7 +29,7 @@ def add_mishap(rng: Random, world: World, service: Service) -> World:
         has_extra_check=not is_job and rng.random() < 0.2,
     )
     # An hourly check is seen to fail only by its first probe.
-    return plot(rng, _with_service(world, service), service, 0.0 if every == 3600 else rng.uniform(10, 50))
+    return plot(rng, _with_service(world, service), service, 0.0 if every == 3600 else rng.uniform(5, 30))
 
 
 def with_reloads(rng: Random, world: World, names: tuple[str, str], at: float, cue: str = "") -> World:
@@ -108,7 +108,7 @@ def _retrying(rng, world, service, at):
 
 def _dying(rng, world, service, at):
     """Canaries die for long or for good: before the outage with a good vote, or in it with a failing one."""
-    world = replace(world, locations=max(world.locations, rng.choice([2, 2, 3])))
+    world = replace(world, locations=max(world.locations, rng.choice([2, 2, 2, 3])))
     world = _with_service(world, replace(service, quorum=rng.choice([None, None, 1])))
     if rng.random() < 0.6:
         at = max(at, 6.0)
@@ -155,7 +155,7 @@ def _overloaded(rng, world, service, at):
 
 def _pausing(rng, world, service, at):
     """One long pause falls on a probe or between retries, or on a blip that must not page."""
-    seconds = rng.choice([3, 6, 12, 12, 40, 130])
+    seconds = rng.choice([3, 6, 6, 12, 12, 40, 70])
     outage = _outage(rng, service, at, seconds + 10) if rng.random() < 0.85 else Event(at, "hang", service.name, 1)
     delay = rng.choice([0.0, 1, rng.uniform(0, service.page_after or 30)])
     return _with(world, outage, _after(at, service.name, delay, "pause", _target(rng, world), seconds=seconds))

@@ -72,10 +72,14 @@ class _Probes:
         service, limit = self.service, self.service.retry_limit
         has_failed = any(hit.service == service.name and hit.answer != "ok" for hit in self.truth.record.hits)
         limit = 0 if service.writes and not has_failed and not self._acts(PAUSED) else limit
-        for times in self._split([*self.new_at, *self.replanned_at]) if limit is not None else ():
+        if limit is None:
+            return
+        ends = {hit.at: self.truth.ended_by(hit) for hit in self.hits}
+        for times in self._split([*self.new_at, *self.replanned_at]):
             # A planned probe that was missed in a pause earns its retries all the same.
             missed = [act.end - 0.01 for act in self._acts(("canary_pause",))]
-            yield from _excess(times[1:], service.every - self.lateness, limit, missed)
+            sent = [(at, ends[at]) for at in times[1:]]
+            yield from _excess(sent, service.every - self.lateness, limit, missed)
 
     def _during_retry_after(self) -> Iterator[float]:
         """Only planned probes may come, and they are an interval apart."""
@@ -116,17 +120,21 @@ class _Probes:
                 yield hit.at
 
 
-def _excess(times: list[float], interval: float, retries: int, missed: list[float]) -> Iterator[float]:
+def _excess(sent: list[tuple[float, float]], interval: float, retries: int, missed: list[float]) -> Iterator[float]:
     """Yield the first request that is too many, whichever ones are taken for the planned probes.
 
+    ``sent`` has the start and the end of each. Until a planned probe ends, the retries of the one before may be used.
     At the ``missed`` times, a planned probe may have been due without a request.
     """
-    earliest = {0: -inf}  # by the number of retries spent, the earliest time that their planned probe may have had
-    for at, is_sent in sorted([*((at, True) for at in times), *((at, False) for at in missed)]):
-        planned_at = min(earliest.values()) + interval
-        earliest = {spent + is_sent: since for spent, since in earliest.items() if spent + is_sent <= retries}
-        if planned_at <= at:
-            earliest[0] = min(earliest.get(0, inf), at if is_sent else planned_at)
-        if not earliest:
+    earliest = {retries: -inf}  # by the number of retries left, the earliest time that their planned probe may have had
+    for at, end, cost in sorted([*((at, end, 1) for at, end in sent), *((at, at, 0) for at in missed)]):
+        meanwhile = sum(at < other <= end for other, _ in sent)
+        options = [(left - cost, since) for left, since in earliest.items() if left >= cost]
+        options += [
+            (retries + min(left, meanwhile), at if cost else since + interval)
+            for left, since in earliest.items()
+            if since + interval <= at
+        ]
+        if not (earliest := dict(sorted(options, reverse=True))):
             yield at
             return

@@ -95,10 +95,14 @@ class Truth:
         """Return the requests of a service's first check, which fails in each of its outages."""
         return self._hits[service.name]
 
+    def ended_by(self, hit: Hit) -> float:
+        """Return the time by which a request's canary has the result."""
+        seconds = self.services[hit.service].within if hit.answer == "hang" else 0.0
+        return self._stretched(hit.at, seconds + 0.1, ("canary_pause",))
+
     def is_lost(self, hit: Hit) -> bool:
         """Return whether a request's canary may have ended before it had the result."""
-        seconds = self.services[hit.service].within if hit.answer == "hang" else 0.0
-        stops = self.acts(CANARY_STOPS, hit.at, self._stretched(hit.at, seconds + 0.1, ("canary_pause",)))
+        stops = self.acts(CANARY_STOPS, hit.at, self.ended_by(hit))
         return any(act.location == hit.location and act.at >= hit.at for act in stops)
 
     def outages(self, service: Service, before: float = inf) -> list[Event]:
