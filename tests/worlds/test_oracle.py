@@ -191,3 +191,80 @@ def test_a_restore_opens_a_pagers_acknowledged_alert_anew():
     story += (Act(60, "restore", 63), pager(70, "trigger", "PAGE oak: still"))
     assert broken(*story, pager(69.9, "resolve"), destinations=(PAGER,)) == set()
     assert broken(*story, destinations=(PAGER,)) == {"paged_after_restore"}
+
+
+HOURLY = replace(OAK, every=3600, page_after=20)
+
+
+def probes(answer, *times, location="az1"):
+    return [Hit(at, "oak", location, answer) for at in times]
+
+
+def canary(at, kind, seconds, location="az1"):
+    return Act(at, f"canary_{kind}", at + seconds, location=location)
+
+
+def test_retries_lead_from_a_failure_to_its_page_across_a_restart():
+    story = (Event(0, "error", "oak", 500), *probes("error", 0, 0.3), canary(5, "kill", 1))
+    settings = {"services": (replace(HOURLY, writes=True),)}
+    assert broken(*story, *probes("error", 20), chat(20.1, "PAGE oak"), **settings) == set()
+    assert broken(*story, **settings) == {"paged_once_seen"}
+
+
+def test_a_restart_earns_no_retries():
+    story = (Event(0, "error", "oak", 500), *probes("error", 0, 0.3, 20), chat(20.1, "PAGE oak"), canary(30, "kill", 1))
+    settings = {"services": (replace(OAK, every=60, page_after=20, writes=True),), "seconds": 100}
+    assert broken(*story, *probes("error", 25, 85), **settings) == set()
+    assert broken(*story, *probes("error", 25, 31, 31.3, 51, 85), **settings) == {"retries"}
+
+
+def test_a_healthy_check_that_writes_gets_only_its_planned_probes():
+    settings = {"services": (replace(OAK, every=60, writes=True),), "seconds": 150}
+    assert broken(*probes("ok", 0, 20, 80, 140), **settings) == set()
+    assert broken(*probes("ok", 0, 20, 31, 80, 140), **settings) == {"retries"}
+    assert broken(*probes("ok", 0, 20, 90), **settings) == {"planned_probe"}
+
+
+def test_a_changed_check_is_probed_at_once_in_its_new_version():
+    story, settings = (*probes("ok", 0), Act(50, "change", 50.3, edited="oak")), {"services": (HOURLY,)}
+    assert broken(*story, Hit(50.3, "oak", "az1", "ok", revision=1), **settings) == set()
+    assert broken(*story, *probes("ok", 51), **settings) == {"outdated_probe"}
+    assert broken(*story, **settings) == {"first_probe"}
+
+
+def test_extra_requests_keep_to_the_rate_and_to_retry_after():
+    story, settings = (Event(0, "busy", "oak", 500), chat(20.1, "PAGE oak")), {"services": (HOURLY,)}
+    assert broken(*story, *probes("busy", 0, 20.1, 40.2), **settings) == set()
+    assert broken(*story, *probes("busy", 0, 0.3, 3, 20.1), **settings) == {"retry_after"}
+    assert broken(*probes("ok", *range(11)), **settings) == {"request_rate"}
+
+
+def test_a_recovery_needs_two_good_responses_and_no_failure_between():
+    story = (Event(0, "error", "oak", 40), *probes("error", 0, 20), chat(20.1, "PAGE oak"), *probes("ok", 50))
+    story, settings = (*story, chat(60.1, "RESOLVED oak")), {"services": (HOURLY,)}
+    assert broken(*story, *probes("ok", 60), **settings) == set()
+    assert broken(*story, **settings) == {"unproven_recovery"}
+    assert broken(*story, *probes("hang", 55), *probes("ok", 60), **settings) == {"unproven_recovery"}
+
+
+def test_a_dead_location_neither_blocks_a_page_nor_helps_to_one():
+    story = (*probes("ok", 0), *probes("ok", 0, location="az2"), canary(5, "kill", 1000, "az2"))
+    story, settings = (*story, Event(50, "error", "oak", 500), *probes("error", 50)), {"services": (HOURLY,)}
+    assert broken(*story, chat(70.1, "PAGE oak"), locations=2, **settings) == set()
+    assert broken(*story, locations=2, **settings) == {"paged_once_seen"}
+    story = [hit for location in ("az1", "az2", "az3") for hit in probes("ok", 0, location=location)]
+    story += [Event(10, "cut", "oak", 30), Event(80, "cut", "oak", 500, location="az2"), canary(30, "kill", 1000)]
+    assert broken(*story, chat(100, "PAGE oak"), locations=3, **settings) == {"needless_blip"}
+
+
+def test_a_burst_of_reloads_excuses_only_its_own_time():
+    reloads = [Act(at, "reload", at + 0.3) for at in range(21, 100, 4)]
+    assert broken(OAK_FAILS, *reloads, chat(29, "PAGE oak"), RESOLVED) == set()
+    assert broken(OAK_FAILS, *reloads, chat(60, "PAGE oak"), RESOLVED) == {"paged"}
+
+
+def test_a_stuck_run_pages_when_its_grace_is_over():
+    story = (Event(20, "stuck", "oak", 100), Hit(20, "oak", "", "stuck"), Act(22, "reload", 22.3))
+    settings = {"services": (replace(HOURLY, is_job=True),)}
+    assert broken(*story, chat(30.5, "PAGE oak"), chat(120.1, "RESOLVED oak"), **settings) == set()
+    assert broken(*story, **settings) == {"paged"}

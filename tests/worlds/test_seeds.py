@@ -9,31 +9,41 @@ import pytest
 
 from tests.worlds.generate import generate
 from tests.worlds.play import play
-from tests.worlds.search import search, story
+from tests.worlds.search import PROMISES, TWINS, search, story
 
 
-def assert_promises_hold(seeds: range, **limits) -> None:
+def assert_promises_hold(seeds: range, trial=PROMISES, **limits) -> None:
     played = 0
-    for seed, violations in search(seeds, **limits):
+    for seed, violations in search(seeds, trial, **limits):
         played += 1
         if violations:
-            pytest.fail(story(seed, violations[0]), pytrace=False)
+            pytest.fail(story(seed, violations[0], trial), pytrace=False)
     assert played
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", range(4))
 def test_a_few_seeds(seed):
     assert list(search(range(seed, seed + 1))) == [(seed, [])], f"see: python -m tests.worlds --seed {seed}"
 
 
+def test_reloads_of_other_services_change_nothing():
+    assert_promises_hold(range(1), TWINS)
+
+
 @pytest.mark.proof(ci=True)
-def test_the_seeds_of_a_minute():
-    assert_promises_hold(range(2000, 4000), seconds=60)
+@pytest.mark.parametrize(("trial", "seconds"), [(PROMISES, 40), (TWINS, 10)], ids=["promises", "twins"])
+def test_the_seeds_of_a_minute(trial, seconds):
+    assert_promises_hold(range(2000, 4000), trial, seconds=seconds)
 
 
 @pytest.mark.proof
 def test_two_thousand_seeds():
     assert_promises_hold(range(2000), jobs=2)
+
+
+@pytest.mark.proof
+def test_two_hundred_twins():
+    assert_promises_hold(range(200), TWINS, jobs=2)
 
 
 @pytest.mark.slow

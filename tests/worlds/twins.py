@@ -7,6 +7,7 @@ from random import Random
 from typing import NamedTuple
 
 from tests.worlds.generate import generate
+from tests.worlds.installation import RELOAD_SECONDS
 from tests.worlds.messages import read_messages
 from tests.worlds.mishaps import with_reloads
 from tests.worlds.play import play
@@ -34,7 +35,8 @@ def reloaded_world(seed: int) -> World:
     world = replace(world, events=tuple(event for event in world.events if event.kind in KEPT))
     outage = rng.choice(world.events) if world.events else None
     at = rng.choice([outage.at - 5, outage.at, outage.at + 10, outage.end]) if outage else 10.0
-    world = with_reloads(rng, world, BYSTANDERS, round(max(1.0, at), 1))
+    # The engine looks for due messages once a second. Back on a whole second, it keeps its beat and so wins the same races.
+    world = with_reloads(rng, world, BYSTANDERS, round(max(1.0, at)) - RELOAD_SECONDS)
     return replace(world, events=tuple(sorted(world.events)))
 
 
