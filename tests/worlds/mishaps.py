@@ -125,6 +125,11 @@ def _dying(rng, world, service, at):
     )
 
 
+def _agreeing(rng, world, service, at):
+    """Several locations must agree, each with its own phase and retries."""
+    return _with(replace(world, locations=rng.choice([2, 2, 3])), _outage(rng, service, at))
+
+
 def _minority(rng, world, service, at):
     """One location cannot reach the service. It may die with that vote before another cannot, or another is away."""
     world = replace(world, locations=rng.choice([max(2, world.locations), 3]))
@@ -198,4 +203,4 @@ def _job_runs(rng, world, service, at):
 
 
 PLOTS = {_reloading: 3, _editing: 1.5, _retrying: 4, _dying: 3, _pausing: 2, _throttling: 1.5}
-PLOTS |= {_turning: 2.5, _faltering: 1.5, _minority: 2, _overloaded: 1, _stepping: 1, _job_runs: 2.5}
+PLOTS |= {_turning: 2.5, _faltering: 1.5, _agreeing: 1.5, _minority: 2, _overloaded: 1, _stepping: 1, _job_runs: 2.5}
