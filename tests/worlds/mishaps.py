@@ -17,6 +17,8 @@ def add_mishap(rng: Random, world: World, service: Service) -> World:
     plot = rng.choices(list(PLOTS), list(PLOTS.values()))[0]
     is_job = plot is _job_runs
     every, within = rng.choice(USERS_TIMINGS)
+    # A planned probe soon repairs a stale vote or a lost retry, unless it is an hour away.
+    every = 3600 if plot in (_dying, _minority, _retrying) and rng.random() < 0.4 else every
     writes = rng.random() < (0.85 if plot is _retrying else 0.2)
     service = replace(
         service,
