@@ -3,7 +3,7 @@
 from dataclasses import replace
 from random import Random
 
-from tests.worlds.mishaps import FOREVER, add_mishap
+from tests.worlds.mishaps import ABSENT_PROCESSES, FOREVER, OTHER_PLOTS, add_mishap
 from tests.worlds.world import ABSENCES, CONDITIONS, OUTAGES, Destination, Event, Service, World
 
 NAMES = (
@@ -26,15 +26,16 @@ def generate(seed: int) -> World:
     world = (
         world if keeps_plots else replace(world, services=world.services[:3], locations=rng.choice([*[1] * 6, 2, 3]))
     )
-    services = rng.sample(world.services, rng.choice([1, 2, 2]))
+    plots = rng.choice([[ABSENT_PROCESSES], [OTHER_PLOTS] * 2, *[[ABSENT_PROCESSES, OTHER_PLOTS]] * 3])
+    services = rng.sample(world.services, len(plots))
     names = {service.name for service in services}
     events = [event for event in world.events if keeps_plots and event.subject not in names]
     teams = {service.team for service in world.services}
     for destination in [each for each in world.destinations if each.team not in (*teams, "all", None)]:
         world = world.without_destination(destination.name)
     world = replace(world, events=tuple(events), seconds=world.seconds if keeps_plots else 0)
-    for service in services:
-        world = add_mishap(rng, world, service)
+    for service, choices in zip(services, plots, strict=True):
+        world = add_mishap(rng, world, service, choices)
     added = world.events[len(events) :]
     calm_at = max(event.at + event.delay + event.seconds % FOREVER for event in added)
     world = replace(world, seconds=max(world.seconds, round(calm_at) + rng.choice([20, 60, 100])))

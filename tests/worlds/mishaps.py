@@ -12,14 +12,14 @@ USERS_TIMINGS = ((5, 20), (10, 5), (20, 20), (30, 10), (60, 10), (60, 10), (60, 
 FOREVER = 10_000.0
 
 
-def add_mishap(rng: Random, world: World, service: Service) -> World:
-    """Return the world with one more plot, about this service."""
-    plot = rng.choices(list(PLOTS), list(PLOTS.values()))[0]
+def add_mishap(rng: Random, world: World, service: Service, plots: dict) -> World:
+    """Return the world with one more of these plots, about this service."""
+    plot = rng.choices(list(plots), list(plots.values()))[0]
     is_job = plot is _job_runs
     every, within = rng.choice(USERS_TIMINGS)
     # A planned probe soon repairs a stale vote or a lost retry, unless it is an hour away.
-    every = 3600 if plot in (_dying, _minority, _retrying) and rng.random() < 0.4 else every
-    writes = rng.random() < (0.85 if plot is _retrying else 0.2)
+    every = 3600 if plot in (_dying, _minority, _retrying, _pausing) and rng.random() < 0.45 else every
+    writes = rng.random() < {_retrying: 0.8, _pausing: 0.5}.get(plot, 0.2)
     service = replace(
         service,
         every=every,
@@ -98,20 +98,20 @@ def _editing(rng, world, service, at):
 
 def _retrying(rng, world, service, at):
     """A canary or the centre restarts, perhaps several times, before the retries are spent or afterwards."""
-    events, delay = [], rng.choice([0.1, 1, 2, rng.uniform(0, service.page_after or 30)])
+    events, delay = [], rng.choice([0.1, 1, 2, 2, rng.uniform(0, service.page_after or 30)])
     for _ in range(rng.choice([1, 1, 1, 4])):
         seconds = rng.choice([1, 1, 3, 12])
         events.append(
             _after(at, service.name, delay, rng.choice(["kill", "restart"]), _target(rng, world), seconds=seconds)
         )
         delay += seconds + rng.choice([2, 6, 12])
-    return _with(world, _outage(rng, service, at, delay, ("error", "error", "hang")), *events)
+    return _with(world, _outage(rng, service, at, delay + 10, ("error", "error", "hang")), *events)
 
 
 def _dying(rng, world, service, at):
     """Canaries die for long or for good: before the outage with a good vote, or in it with a failing one."""
     world = replace(world, locations=max(world.locations, rng.choice([2, 2, 2, 3])))
-    world = _with_service(world, replace(service, quorum=rng.choice([None, None, 1])))
+    world = _with_service(world, replace(service, quorum=rng.choice([None, None, None, 1])))
     if rng.random() < 0.6:
         at = max(at, 6.0)
         died_at, outage = rng.uniform(max(2.0, at - 25), at - 1), _outage(rng, service, at, 25)
@@ -204,5 +204,6 @@ def _job_runs(rng, world, service, at):
     return _with(_with_service(world, job), *trouble, absence)
 
 
-PLOTS = {_reloading: 3, _editing: 1.5, _retrying: 4, _dying: 3, _pausing: 2, _throttling: 1.5}
-PLOTS |= {_turning: 2.5, _faltering: 1.5, _agreeing: 1.5, _minority: 2, _overloaded: 1, _stepping: 1, _job_runs: 2.5}
+ABSENT_PROCESSES = {_retrying: 4, _dying: 3, _pausing: 2, _throttling: 1.5, _minority: 2, _stepping: 1, _job_runs: 2.5}
+"""A world has at most one of these, because each would excuse what the other is meant to show."""
+OTHER_PLOTS = {_reloading: 3, _editing: 2, _turning: 2.5, _faltering: 1.5, _agreeing: 1, _overloaded: 1}

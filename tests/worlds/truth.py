@@ -135,13 +135,13 @@ class Truth:
     def due_once_seen(self, service: Service, outage: Event) -> float:
         """Return the time by which retries have led from the first failed request to a page, or infinity.
 
-        They promise that for a service's first trouble, if they are unlimited or the two of a check that writes.
+        They promise that for a service's first trouble, unless too few of them are left.
         """
         limit = service.retry_limit
         hits = [hit for hit in self.hits(service) if outage.at <= hit.at < outage.end]
         seen = next((hit for hit in hits if not self.is_lost(hit)), None)
         is_first = outage is self.outages(service)[0] and not self.world.happenings(("cut",), service.name)
-        if service.is_job or not (seen and is_first) or (limit is not None and (limit < 2 or not service.writes)):
+        if service.is_job or not (seen and is_first):
             return inf
         # Another location begins only when it is asked, one timeout later.
         timeouts = (2 if self.world.locations == 1 else 3) * service.within * self._has_hung(service)
@@ -152,13 +152,23 @@ class Truth:
         due_at = self.after(seen.at, seconds)
         for change in self.edits(service, "change", seen.at):
             due_at = self.after(change.end, seconds) if change.at < due_at else due_at
-        absences = self.acts(CANARY_ABSENCES, seen.at - SLACK, due_at)
-        dead = {act.location for act in absences if act.at < seen.at and due_at < act.end}
-        is_alone = len(dead) == self.world.locations - 1
-        if limit is None:
-            return due_at
-        # A retry that is lost with its canary is spent, and so is one that another location has asked for.
-        return due_at if is_alone and not any(self.is_lost(hit) for hit in hits if hit.at < due_at) else inf
+        return due_at if limit is None or self._has_retries_until(service, hits, due_at) else inf
+
+    def _has_retries_until(self, service: Service, failures: list[Hit], due_at: float) -> bool:
+        """Return whether limited retries surely last from the first of these failures to the page.
+
+        One that is lost with its canary is spent. So is one that another location or a related check has asked for.
+        """
+        began_at, limit = failures[0].at, service.retry_limit
+        dead = {act.location for act in self.acts(CANARY_ABSENCES, due_at, began_at)}
+        agreeing = {hit.location for hit in failures if hit.at < began_at + service.within + 1}
+        is_alone, is_rare = len(dead) == self.world.locations - 1, service.every > 60
+        is_first_probe = began_at < 1 or self.edits(service, "change", began_at - 1, began_at)
+        is_enough = limit >= 2 - (is_alone and is_rare) and (is_alone or is_rare)
+        is_intact = (service.writes or is_first_probe) and not any(
+            self.is_lost(hit) for hit in failures if hit.at < due_at
+        )
+        return bool(is_enough and is_intact) and len(dead | agreeing) == self.world.locations
 
     def may_have_paged(self, service: Service, at: float) -> bool:
         """Return whether a service may have been down for its ``page_after`` by then.
