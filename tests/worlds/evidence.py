@@ -24,7 +24,7 @@ def unproven_recovery(truth: Truth, destination: Destination, belief: Belief) ->
         return
     hits = [hit for hit in truth.hits(service) if hit.at < ending.at and not truth.is_lost(hit)]
     failed_at = next((hit.at for hit in hits if hit.answer != "ok"), inf)
-    needed = RECOVERY - ROUNDING_SECONDS if service.retry_limit is None else 0.0
+    needed = RECOVERY - ROUNDING_SECONDS - truth.lateness() if service.retry_limit is None else 0.0
     # Whatever had arrived when the failure was announced has not ended it.
     since = truth.decided_from(belief.first) - service.within
     if failed_at < inf and _longest_health([hit for hit in hits if hit.at > failed_at], since) < needed:

@@ -5,13 +5,12 @@ from itertools import pairwise, product
 from math import inf
 
 from tests.worlds.record import Act
-from tests.worlds.truth import CANARY_ABSENCES, CANARY_STOPS, Truth, Violation
+from tests.worlds.truth import CANARY_ABSENCES, CANARY_PAUSES, CANARY_STOPS, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, RETRY_AFTER_SECONDS, Service
 
 MAX_PER_SECOND, MIN_PER_MINUTE, RATE_FACTOR = 4, 10, 10
 FIRST_PROBE_SECONDS = 2.5
 """A first probe waits its turn, and gives way to a planned one that is two seconds away."""
-PAUSED = ("canary_pause", "canary_throttle")
 
 
 def wrong_probes(truth: Truth) -> Iterator[Violation]:
@@ -28,7 +27,7 @@ class _Probes:
         self.truth, self.service, self.location = truth, service, location
         check = service.name, location, is_extra
         self.hits = [hit for hit in truth.record.hits if (hit.service, hit.location, hit.is_extra_check) == check]
-        self.lateness = 2.1 if self._acts(PAUSED) else 0.1
+        self.lateness = truth.lateness(location)
         edits = [act.end for kind in ("add", "change") for act in truth.edits(service, kind)]
         self.new_at = [0.0, *map(self._learned_at, edits)]
         self.restarts = [act.end for act in self._acts(CANARY_STOPS)]
@@ -71,7 +70,7 @@ class _Probes:
         """A planned or first probe earns ``retries``. A check that writes uses them only after a failure or a pause."""
         service, limit = self.service, self.service.retry_limit
         has_failed = any(hit.service == service.name and hit.answer != "ok" for hit in self.truth.record.hits)
-        limit = 0 if service.writes and not has_failed and not self._acts(PAUSED) else limit
+        limit = 0 if service.writes and not has_failed and not self._acts(CANARY_PAUSES) else limit
         if limit is None:
             return
         ends = {hit.at: self.truth.ended_by(hit) for hit in self.hits}
@@ -84,7 +83,7 @@ class _Probes:
     def _during_retry_after(self) -> Iterator[float]:
         """Only planned probes may come, and they are an interval apart."""
         asked = [hit.at for hit in self.hits if hit.answer == "busy" and not self.truth.is_lost(hit)]
-        for times in self._split([*self.new_at, *self.replanned_at]) if asked and not self._acts(PAUSED) else ():
+        for times in self._split([*self.new_at, *self.replanned_at]) if asked and not self._acts(CANARY_PAUSES) else ():
             early = [at for at in times[1:] if any(since + 0.1 < at < since + RETRY_AFTER_SECONDS for since in asked)]
             yield from (last for first, last in pairwise(early) if last - first < self.service.every - self.lateness)
 

@@ -27,6 +27,7 @@ LAPSE = 15.0
 """A location's vote lapses after this much silence."""
 ENGINE_ABSENCES = ("kill", "restart", "restore", "pause")
 CANARY_STOPS = ("canary_kill", "canary_restart")
+CANARY_PAUSES = ("canary_pause", "canary_throttle")
 CANARY_ABSENCES = (*CANARY_STOPS, "canary_pause")
 
 
@@ -99,6 +100,11 @@ class Truth:
         """Return the time by which a request's canary has the result."""
         seconds = self.services[hit.service].within if hit.answer == "hang" else 0.0
         return self._stretched(hit.at, seconds + 0.1, ("canary_pause",))
+
+    def lateness(self, location: str | None = None) -> float:
+        """Return how long after its planned start a probe may be sent. Its result bears the planned time."""
+        pauses = self.acts(CANARY_PAUSES)
+        return 2.1 if any(location in (None, act.location) for act in pauses) else 0.1
 
     def is_lost(self, hit: Hit) -> bool:
         """Return whether a request's canary may have ended before it had the result."""
@@ -255,6 +261,7 @@ class Truth:
         """Return whether its own team acknowledged an outage by then, after all of its destinations were paged."""
         return not service.needs and any(
             service.name in act.services
+            and not self.acts(("restore",), act.at, by)
             and len({self.services[name].team for name in act.services | act.others}) == 1
             and all(
                 any(
