@@ -168,7 +168,8 @@ def _relapsing(rng, world, _service, at):
     service = min(world.services, key=_seconds_to_page)
     first = Event(at, "error", service.name, _seconds_to_page(service) + 5)
     later = first.end + _seconds_to_page(service) + rng.uniform(20, 30)
-    destination = rng.choice([each for each in world.destinations if each.serves(service)])
+    own = [each for each in world.destinations if each.serves(service)]
+    destination = rng.choice([each for each in own if each.fallback] or own)
     absence = Event(later - 1, rng.choice(ABSENCES), destination.name, _seconds_to_page(service) + rng.choice([45, 90]))
     return [first, _outage(rng, service, later, 120), *([absence] if destination.fallback else [])]
 

@@ -53,7 +53,7 @@ FAULTS = {
         "cfa.delivery.record:Record.pager_events",
         "else (_RESOLVE, _TRIGGER)",
         "else (_TRIGGER,)",
-        seed=22,
+        seed=130,
     ),
     "a_follower_relies_on_another_teams_page": Fault(
         "cfa.delivery.planning:Planner._position",
@@ -65,7 +65,7 @@ FAULTS = {
         "cfa.delivery.dispatch:DeliveryMonitor._overdue",
         " or pending.notification.announces",
         "",
-        seed=57,
+        seed=200,
     ),
     "a_restart_forgets_what_was_sent": Fault(
         "cfa.delivery.commit:Committer._recall",
@@ -77,7 +77,7 @@ FAULTS = {
         "cfa.delivery.pacing:Pacer.messages",
         "[pending.notification for pending in rows]",
         "[pending.notification for pending in rows[:1]]",
-        seed=7,
+        seed=129,
     ),
 }
 

@@ -7,7 +7,7 @@ from tests.worlds.oracle import judge
 from tests.worlds.planted import FAULTS, Fault, planted
 from tests.worlds.play import play
 
-SEEDS = range(150)
+SEEDS = range(300)
 
 
 def finds(seed: int, fault: Fault) -> bool:
