@@ -26,7 +26,7 @@ from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import Host
 from canary.schedule.probe_slots import ProbeSlots, Slot, probe_capacity
-from canary.schedule.schedule import Missed, Tick, schedules_of
+from canary.schedule.schedule import Missed, Schedule, Tick, schedules_of
 from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.open_files import file_limit
 from fivenines_core.io.restarts import is_stopping, keep_running
@@ -81,8 +81,8 @@ class CheckWorker:
     async def run(self) -> None:
         """Probe until cancelled, beginning with the first probes of new checks."""
         async with self._group:
-            self._retries.start()
-            self._start_schedules(monotonic())
+            schedules = self._start_schedules(monotonic())
+            self._retries.start({name: at for each in schedules for name, at in each.last_ticks().items()})
             self._group.create_task(keep_running(f"retries of {self._host.name}", self._retries.run))
             self._group.create_task(keep_running(f"connections of {self._host.name}", self._refresh))
 
@@ -133,16 +133,18 @@ class CheckWorker:
         pooled = sum(check.address_count for check in self._config.checks if check.connection == "pooled")
         return probe_capacity(file_limit(), pooled_connections=pooled, host_count=self._host_count)
 
-    def _start_schedules(self, start: float) -> None:
+    def _start_schedules(self, start: float) -> list[Schedule]:
         checks = self._checks
+        schedules = schedules_of(self._config, self._host, self._host_count, checks, origin=self._origin, start=start)
         self._open_loop = OpenLoop(
-            schedules_of(self._config, self._host, self._host_count, checks, origin=self._origin, start=start),
+            schedules,
             prepare=lambda tick: (tick, checks[tick.cell.endpoint]),
             start=lambda probe: self._start(*probe, Level.ATTEMPT),
             missed=self._record_missed,
             burst_limit=BurstLimit(),
         )
         self._group.create_task(keep_running(f"schedule of {self._host.name}", self._open_loop.run))
+        return schedules
 
     async def _refresh(self) -> None:
         """Periodically renew what pooled checks keep, and close the runners that no check uses any more."""

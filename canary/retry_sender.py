@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 import math
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Mapping
 from pathlib import Path
 from time import monotonic
 
@@ -20,6 +20,8 @@ from fivenines_core.wire.observation import Level
 
 TIMER_MARGIN_SECONDS = 0.001
 """uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
+CLOCK_MARGIN_SECONDS = 0.1
+"""Times from an earlier run have passed through UTC, and are not exact."""
 
 
 class RetrySender:
@@ -31,12 +33,17 @@ class RetrySender:
         self._journal = RetryJournal(self._path("retries.jsonl"))
         self._wakeup, self._wakeup_at = asyncio.Event(), math.inf
 
-    def start(self) -> None:
-        """Take over the retries that the previous run owed, and probe the new checks and those that only read."""
-        now, checks = monotonic(), {check.name: check for check in self._config.checks}
-        for name, state, shift in self._journal.read(checks, now, self._clock.wall(now)):
+    def start(self, last_ticks: Mapping[str, float]) -> None:
+        """Take over the retries that the previous run owed, and probe the new checks and those that only read.
+
+        A check that writes is probed if its last planned probe, which was due at ``last_ticks``, has no result.
+        """
+        now, unwatched = monotonic(), {check.name for check in self._config.checks if not check.may_write}
+        for name, state, shift in self._journal.read(last_ticks, now, self._clock.wall(now)):
             self.policies.resume(name, state, shift, now)
-        self._probe_new_checks({name for name, check in checks.items() if not check.may_write})
+            if state.result_at + shift < last_ticks[name] - CLOCK_MARGIN_SECONDS:
+                unwatched.add(name)
+        self._probe_new_checks(unwatched)
 
     def apply(self, config: CanaryConfig, unchanged: Container[str]) -> None:
         """Switch to the checks of ``config``. The probes in flight of ``unchanged`` ones will still be reported."""
@@ -96,8 +103,7 @@ class RetrySender:
         self._follow_up(name)
 
     def _follow_up(self, name: str) -> None:
-        if name in self._journal or not self.policies.is_idle(name):
-            self._store(name)
+        self._store(name)
         if self.policies.next_due() < self._wakeup_at:
             self._wakeup.set()
 

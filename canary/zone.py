@@ -33,7 +33,7 @@ class Zone:
         """The clients of all hosts, any of which may be used to discover partition keys."""
         self._tables = self._build_tables(config)
         self._tables_changed = asyncio.Event()
-        paths = PathMap(config)
+        self._paths = paths = PathMap(config)
         self.hosts = [
             CanaryHost(config, host, surroundings, paths, self._lag_ticker)
             for host in surroundings.all_hosts
@@ -68,9 +68,10 @@ class Zone:
         """
         is_same = _table_settings(config) == _table_settings(self._config)
         probed_tables, paths = self._tables if is_same else self._build_tables(config), PathMap(config)
+        paths.continue_from(self._paths)
         for host in self.hosts:
             host.apply(config, paths)
-        self._config, self._tables = config, probed_tables
+        self._config, self._tables, self._paths = config, probed_tables, paths
         self._metrics.retain({target.name for targets in (config.checks, config.endpoints) for target in targets})
         if not is_same:
             self._tables_changed.set()

@@ -102,6 +102,13 @@ class PathMap:
     def _router(self, address: str) -> str | None:
         return self._router_by_address.get(address) or self._router_by_address.get(_ip(address))
 
+    def continue_from(self, previous: "PathMap") -> None:
+        """Keep the addresses that checks have seen, so that a reload does not put their results under another name."""
+        self._day = previous._day
+        for check, seen in previous._addresses_today.items():
+            if self._configured_addresses.get(check) == previous._configured_addresses.get(check):
+                self._addresses_today[check] = seen
+
     def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
         """Return the path of a generic check (HTTP, TCP, TLS, DNS or Python) made at UTC time ``at``.
 

@@ -177,11 +177,15 @@ class _Outage(msgspec.Struct):
 
 
 class RetryState(msgspec.Struct, frozen=True):
-    """What a policy must remember across a restart or a change of its check. ``spent`` counts against ``retries``."""
+    """What a policy must remember across a restart or a change of its check.
+
+    ``spent`` counts against ``retries``. ``result_at`` is the start of the latest probe with a result.
+    """
 
     spent: int = 0
     paused_until: float = NEVER
     outages: tuple[tuple[str | None, _Outage], ...] = ()
+    result_at: float = NEVER
 
 
 class RetryPolicy:
@@ -196,7 +200,7 @@ class RetryPolicy:
         """The extra requests since the latest planned probe."""
         self._outages: dict[str | None, _Outage] = {}
         self._requests: dict[str | None, _Candidate] = {}
-        self._paused_until = self._related_at = NEVER
+        self._paused_until = self._related_at = self._result_at = NEVER
         self._planned_address: str | None = None
         self._is_rotating = False
         """True if the host name resolves to several addresses, which then share the planned probes."""
@@ -216,14 +220,17 @@ class RetryPolicy:
         return self._retries - self._spent
 
     def state(self, at: float) -> RetryState | None:
-        """Return what a successor must know, or None if it can start afresh: frequent probes soon tell it the same."""
+        """Return what a successor must know, or None if it can start afresh."""
         spent = self._spent if self._retries < math.inf else 0
-        outages = () if self._is_planned_every(RECOVERY_SECONDS) else tuple(self._outages.items())
-        return RetryState(spent, self._paused_until, outages) if spent or outages or self._paused_until > at else None
+        is_rare_write = self._settings.may_write and not self._is_planned_every(RECOVERY_SECONDS)
+        if spent or self._outages or self._paused_until > at or is_rare_write:
+            return RetryState(spent, self._paused_until, tuple(self._outages.items()), self._result_at)
+        return None
 
     def resume(self, state: RetryState, shift: float = 0.0) -> None:
         """Go on from another policy's state, whose times are ``shift`` behind."""
         self._spent, self._paused_until = state.spent, state.paused_until + shift
+        self._result_at = state.result_at + shift
         if self._settings.is_enabled:
             self._outages = {address: outage.shifted(shift) for address, outage in state.outages}
 
@@ -253,6 +260,7 @@ class RetryPolicy:
 
         ``aimed_at`` is the address that ``due`` named, which the host name may no longer resolve to.
         """
+        self._result_at = max(self._result_at, started)
         if is_planned:
             self._record_planned(address)
         address = self._match_outage(address, aimed_at)

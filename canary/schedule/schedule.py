@@ -76,6 +76,10 @@ class Schedule:
         """The time at which ``step`` next has work; infinite without cells."""
         return self._due[0][0] if self._due else math.inf
 
+    def last_ticks(self) -> dict[str, float]:
+        """Return, by endpoint or check, the time of the tick before the next one."""
+        return {self._cells[index].endpoint: intended - self._cadence for intended, index, _ in self._due}
+
     def step(self, now: float, ahead: float = 0.0) -> Step:
         """Return the ticks due up to ``ahead`` seconds from ``now``, in time order, and those that are too late."""
         ticks: list[Tick] = []

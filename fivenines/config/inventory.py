@@ -11,6 +11,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
 
 from canary.config import CanaryConfig
+from canary.config.checks import AddressedCheck
 from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts, ServiceAlertSettings
 from collector.config import CollectorConfig
@@ -47,6 +48,7 @@ def build_inventory(
             request=check.request_summary,
             locations=check.locations or (),
             has_limited_retries=check.may_write or check.retries is not None or not canary.close_probes_per_second,
+            addresses=tuple(check.addresses) if isinstance(check, AddressedCheck) else (),
         )
     joined = tuple(name for name in joined if name not in canary.zones)
     hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)

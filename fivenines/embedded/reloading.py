@@ -353,10 +353,10 @@ async def _apply_sections(runner: ComponentRunner, old: Config, new: Config, sec
     stopping = [component for component in before if component not in updating]
     for component in reversed([*starting, *stopping]):
         await runner.stop(component)
+    for component in updating:  # while no engine runs, because it would page for a check that it does not know
+        await runner.update(component, new)
     for component in (component for component in starting if component.wave == 0):
         await runner.start(component, new)
-    for component in updating:  # only now, so that no check is sent for a change that the engine then refuses
-        await runner.update(component, new)
     await runner.distribute(new)  # before canaries start here, which may wait for a target that is down
     for component in (component for component in starting if component.wave > 0):
         await runner.start(component, new)

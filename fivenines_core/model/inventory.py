@@ -18,7 +18,7 @@ DEFAULT_REMIND_SECONDS = 3_600.0
 class MonitoredCheck:
     """One check of a service. ``id`` is its unique name.
 
-    Each canary host probes each of its ``address_count`` configured addresses once per ``interval_seconds``. A check
+    Each canary host probes each of its ``address_count`` configured ``addresses`` once per ``interval_seconds``. A check
     without configured addresses counts as one, however many its host name resolves to. ``request`` describes it
     without secrets, as its failures do: ``POST https://shop.example/orders``. ``locations`` are those that its
     ``from`` names, whether they exist or not; empty means all. With ``has_limited_retries``, as for a check that
@@ -32,6 +32,7 @@ class MonitoredCheck:
     request: str = ""
     locations: tuple[str, ...] = ()
     has_limited_retries: bool = False
+    addresses: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -111,6 +111,21 @@ def test_a_restart_neither_drops_nor_adds_a_retry_of_a_write(tmp_path, restarts,
         assert host.sent_since(0) == expected
 
 
+@pytest.mark.parametrize(
+    ("restarts", "expected"), [([(-1, 5)], [5]), ([(1, 5), (6, 7), (8, 9)], [0, 5, 7]), ([(1, 5), (20, 21)], [0, 5])]
+)
+def test_a_planned_write_that_a_restart_has_cost_is_made_up_within_the_retries(tmp_path, restarts, expected):
+    with virtual_host(tmp_path, **ORDER, within="10s") as host:
+        host.respond = from_zero((3.0, None))
+        for stop, start in restarts:
+            host.run_until(stop)
+            host.stop()
+            host.run_until(start)
+            host.start()
+        host.run_until(60)
+        assert host.sent_since(-1) == expected
+
+
 @pytest.mark.parametrize(("settings", "expected"), [({}, 3), ({"retries": 2}, 2), ({"method": "POST"}, 0)])
 def test_a_start_probes_what_only_reads_within_its_retries(tmp_path, settings, expected):
     with virtual_host(tmp_path, every="1h", **settings) as host:

@@ -13,6 +13,7 @@ from canary.reporting.metrics import Metrics
 from canary.self_check.host_health import EchoResult, SelfCheckResult, failed_checks
 from collector.ingest.uplink import NO_UPLINK
 from fivenines.config import parse
+from fivenines_core.wire.own_faults import HOST_LAG
 
 TEXT = (Path(__file__).resolve().parents[2] / "docs" / "reference" / "canary.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```yaml\n(.*?)```", TEXT, re.DOTALL)
@@ -43,7 +44,7 @@ def test_every_reason_it_names_exists() -> None:
     )
     named = set(re.findall(r"`([a-z]+_[a-z_]+)`", TEXT))
     fields = set(re.findall(r"^ +-? ?([a-z_]+):", TEXT, re.MULTILINE)) | set(CanaryConfig.model_fields)
-    known = {*OUTCOMES, NO_UPLINK} | set(failed_checks(sick)) | fields | set(HttpCheck.model_fields)
+    known = {*OUTCOMES, NO_UPLINK, HOST_LAG} | set(failed_checks(sick)) | fields | set(HttpCheck.model_fields)
     others = {"strong_read", "eventual_read", "ca_file", "server_name"}
     assert {word for word in named if not word.startswith(("canary_", "fivenines_"))} - known <= others
 

@@ -71,3 +71,11 @@ def test_the_only_address_of_a_check_is_no_router() -> None:
     """A page would name it in place of the service."""
     known = PathMap(CanaryConfig())
     assert [known.path_of_check("shop", "10.0.0.1:443", {}, at).router for at in (0.0, 9.0)] == [None, None]
+
+
+def test_a_reload_keeps_the_addresses_that_a_check_has_seen() -> None:
+    before, after = PathMap(CanaryConfig()), PathMap(CanaryConfig())
+    for address in ("192.0.2.1:80", "192.0.2.2:80"):
+        before.path_of_check("shop", address, {}, 1e9)
+    after.continue_from(before)
+    assert after.path_of_check("shop", "192.0.2.2:80", {}, 1e9).router == "192.0.2.2"

@@ -216,7 +216,7 @@ class CheckDetector:
         self._evaluated_at, self._pruned_at = stored.evaluated_at, stored.pruned_at
         self._environment.attendance = stored.attendance
         for name, monitor_state in stored.monitors.items():
-            self._add_monitor(name, monitor_state)
+            self._add_monitor(name, monitor_state).results.record_moves(stored.attendance.reported_at)
 
 
 def _failures_of(reading: Reading) -> list[Observation]:

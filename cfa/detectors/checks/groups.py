@@ -74,8 +74,10 @@ class IncidentGroups:
         """Return the events that follow from the open ``alerts`` and from those that have just ``ended``."""
         run = self._triage.faults.run
         events = [event for alert in ended for event in run(f"service {alert.service}", self._record_end, alert, at)]
-        members = _by_incident(alerts)
+        members, down = _by_incident(alerts), {alert.service for alert in alerts if alert.kind == "outage"}
         for name, group in list(self.state.open.items()):
+            if name not in members:  # its end must not call a service back that it only named, and that fails again
+                group.ended = [old for old in group.ended if old.has_fired or old.service not in down]
             events += run(f"incident {name}", self._follow, group, members.get(name, []), at)
         unassigned = sorted(
             (alert for alert in alerts if alert.incident_id is None),

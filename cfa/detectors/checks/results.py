@@ -8,6 +8,7 @@ import msgspec
 from cfa.detectors.checks.alert import TargetKey
 from cfa.detectors.checks.target import GRACE_SECONDS, Target, Timing, Vote
 from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
+from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.placement import IsGone
 from fivenines_core.model.subject import Subject
 
@@ -23,12 +24,15 @@ FailureEffect = Literal["starts_run", "continues_run", "outvoted"]
 class CheckResults(msgspec.Struct, array_like=True):
     """The targets of one check by address, and its count of successes at all of them.
 
-    While it fails, ``failure_seconds`` is how long its latest failed probe took.
+    While it fails, ``failure_seconds`` is how long its latest failed probe took. ``addresses`` are the configured ones,
+    which were last changed at ``moved_at``.
     """
 
     targets: dict[str, Target] = {}
     successes: int = 0
     failure_seconds: float = 0.0
+    addresses: tuple[str, ...] | None = None
+    moved_at: float = 0.0
 
 
 class StillHealthy(NamedTuple):
@@ -62,12 +66,15 @@ class ServiceResults:
             for address, target in check.targets.items()
         )
 
+    def _settings(self, check: str) -> MonitoredCheck:
+        return self._service.checks.get(check, UNLISTED_CHECK)
+
     def timing(self, check: str) -> Timing:
         """Return the timing of a check's targets.
 
         Addresses that come from DNS share the check's probes in turn. A canary that stalls extends the timeout.
         """
-        settings, results = self._service.checks.get(check, UNLISTED_CHECK), self.checks.get(check) or CheckResults()
+        settings, results = self._settings(check), self.checks.get(check) or CheckResults()
         turns = max(1, len(results.targets)) if settings.address_count == 1 else 1
         timeout = max(settings.timeout_seconds, results.failure_seconds)
         return Timing(settings.interval_seconds * turns, timeout, settings.has_limited_retries)
@@ -111,7 +118,7 @@ class ServiceResults:
     def _target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
         check = self.checks.get(subject.check)
         if check is None:
-            check = self.checks[subject.check] = CheckResults()
+            check = self.checks[subject.check] = CheckResults(addresses=self._settings(subject.check).addresses)
         target = check.targets.get(subject.address or "")
         if target is None:
             target = check.targets[subject.address or ""] = Target()
@@ -126,7 +133,27 @@ class ServiceResults:
         check = self.checks[key[0]]
         target = check.targets[key[1]]
         rounds = (check.successes - target.check_successes) / (len(check.targets) * max(1, len(target.votes)))
-        return rounds >= ROUNDS_UNTIL_RETIRED and at - target.last_at > self.timing(key[0]).unknown_seconds
+        is_unused = rounds >= ROUNDS_UNTIL_RETIRED and at - target.last_at > self.timing(key[0]).unknown_seconds
+        return is_unused or (target.last_at < check.moved_at and self._has_moved(key[0], at))
+
+    def record_moves(self, at: float) -> None:
+        """Note the checks whose configured addresses differ from those of their results."""
+        for name in self.checks.keys() & self._service.checks.keys():
+            check, addresses = self.checks[name], self._settings(name).addresses
+            if check.addresses not in (None, addresses):
+                check.moved_at = float(int(at))
+            check.addresses = addresses
+
+    def _has_moved(self, name: str, at: float) -> bool:
+        """Return whether each address that is configured now is down, or has been up for as long as a recovery takes."""
+        check, lasting = self.checks[name], RECOVERY_SECONDS + self.timing(name).timeout_seconds + GRACE_SECONDS
+        probed = [target for target in check.targets.values() if target.last_at >= check.moved_at]
+        votes = (vote for target in probed if not target.is_down for vote in target.votes.values())
+        return len(probed) >= self._settings(name).address_count and all(
+            vote.is_up and at - max(vote.up_since, check.moved_at) >= lasting
+            for vote in votes
+            if vote.last_at >= check.moved_at
+        )
 
     def drop(self, key: TargetKey) -> None:
         """Forget a target."""

@@ -105,6 +105,8 @@ class ServiceVotes:
 
         They are if one has just ended, or if no later result is due yet and none can be waiting in a spool.
         """
+        if self.environment.is_removed(check, target.last_at):
+            return False
         timing, attendance = self.results.timing(check), self.environment.attendance
         failing = {name: vote for name, vote in target.votes.items() if vote.is_down and attendance.is_living(name)}
         latest = max((vote.failed_at for vote in failing.values()), default=0.0)

@@ -116,6 +116,18 @@ def test_a_location_ticket_needs_a_second_good_result_too():
     assert story.news()[1:] == [("ticket", "recovered", 100)]
 
 
+@pytest.mark.parametrize(("fails_until", "resolved_at"), [(0, 315), (500, 555)])
+def test_an_address_that_a_reload_removes_ends_with_the_recovery_of_the_rest(fails_until, resolved_at):
+    story = Story({"shop": {"every": "1m", "addresses": ["10.0.0.1", "10.0.0.2"]}})
+    story.address_of = lambda _: "10.0.0.2"
+    story.run(301, lambda probe: probe.second < 300 or None)
+    story.restart({"shop": {"every": "1m", "addresses": ["10.0.0.1"]}})
+    story.address_of = lambda _: None
+    story.deliver("az1", story.readings(300, "az1", lambda _: fails_until > 0))
+    story.run(400, lambda probe: probe.second < fails_until)
+    assert [second for kind, second in story.messages() if kind == "resolve"] == [pytest.approx(resolved_at, abs=5)]
+
+
 def test_spooled_failures_page_once_no_later_result_can_be_on_its_way():
     story = Story({"shop": HOURLY | {"method": "POST"}})
     play(story, 300, {(0, "az1"): False}, silent=lambda second, _: second > 5)
