@@ -21,7 +21,10 @@ END_MAY_BE_LOST = "fivenines was off during this run, so its end may have been l
 
 
 class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
-    """A failure, noticed ``at``. ``since`` is when the ping was due, or when the unfinished run started."""
+    """A failure, noticed ``at``. ``since`` is when the ping was due, or when the unfinished run started.
+
+    ``run_started_at`` is the start of the run that reported the failure, if that is known.
+    """
 
     reason: str
     at: float
@@ -29,6 +32,11 @@ class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
     exit_status: int | None = None
     output: str = ""
     note: str | None = None
+    run_started_at: float | None = None
+
+    def is_newer_than(self, started_at: float | None) -> bool:
+        """Return whether the run that failed is known to have started after this time."""
+        return self.run_started_at is not None and started_at is not None and started_at < self.run_started_at
 
 
 class Run(msgspec.Struct, kw_only=True):

@@ -143,7 +143,18 @@ class Job:
         started_at, output = state.runs.end(ping, at)
         state.last_run_seconds = None if started_at is None else at - started_at
         if ping.kind == "fail":
-            self._fail(JobFailure(reason=FAILED, at=at, since=at, exit_status=ping.exit_status, output=output))
+            self._fail(
+                JobFailure(
+                    reason=FAILED,
+                    at=at,
+                    since=at,
+                    exit_status=ping.exit_status,
+                    output=output,
+                    run_started_at=started_at,
+                )
+            )
+        elif state.failure and state.failure.is_newer_than(started_at):
+            state.last_success_at = at
         else:
             state.failure, state.last_success_at = None, at
             self._recover(at)

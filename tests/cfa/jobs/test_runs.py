@@ -32,6 +32,18 @@ def with_hung_run(run_id=FIRST):
     return story
 
 
+def test_the_success_of_an_earlier_run_does_not_resolve_a_failure():
+    story = after_first_run()
+    story.ping("start", run_id=FIRST)
+    story.wait(60)
+    story.ping("start", run_id=SECOND)
+    story.ping("fail", run_id=SECOND)
+    story.ping(run_id=FIRST)
+    assert story.kinds() == ["trigger"]
+    run(story, None)
+    assert story.kinds() == ["trigger", "resolve"]
+
+
 @pytest.mark.parametrize(("hangs", "ends"), [(FIRST, SECOND), (SECOND, FIRST), (None, FIRST), (FIRST, None)])
 def test_a_hung_run_pages_with_its_own_output_although_another_succeeds(hangs, ends):
     story = after_first_run()
