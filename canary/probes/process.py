@@ -7,6 +7,7 @@ import contextlib
 import itertools
 import json
 import logging
+import os
 import socket
 import subprocess
 import sys
@@ -25,8 +26,8 @@ from fivenines_core.model.masking import without_secrets
 logger = logging.getLogger("fivenines")
 
 MAX_LINE_BYTES = 4096
-LINE_PAUSE_SECONDS = 0.002
-"""A function that prints without end is slowed down, rather than the canary."""
+READ_BYTES, LINES_PER_READ, READ_PAUSE_SECONDS = 65_536, 20, 0.005
+"""A function that prints a flood loses lines, so that neither it nor the canary is slowed down."""
 _PROGRAM = "import sys; sys.path[:] = sys.argv[2:]; from canary.probes.child import serve; serve(int(sys.argv[1]))"
 
 
@@ -128,7 +129,11 @@ class FunctionProcess:
     def _log_output(self, name: str) -> None:
         """Log what the function prints. If it wrote to the terminal itself, a paused one would make it time out."""
         assert self._process.stdout is not None
+        rest = b""
         with self._process.stdout as output:
-            while line := output.readline(MAX_LINE_BYTES):
-                logger.warning("%s: %s", name, without_secrets(line.decode(errors="replace").rstrip()))
-                time.sleep(LINE_PAUSE_SECONDS)
+            while piece := os.read(output.fileno(), READ_BYTES):
+                lines, _, rest = (rest + piece).rpartition(b"\n")
+                rest = rest[:MAX_LINE_BYTES]
+                for line in lines.split(b"\n", LINES_PER_READ)[:LINES_PER_READ] if lines else ():
+                    logger.warning("%s: %s", name, without_secrets(line[:MAX_LINE_BYTES].decode(errors="replace")))
+                time.sleep(READ_PAUSE_SECONDS)

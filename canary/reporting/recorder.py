@@ -141,12 +141,12 @@ class Recorder:
             return verdict.reason
         if verdict.outcome in _NO_RESPONSE and self._selfcheck.network_failed_at >= result.started - CHECK_SECONDS:
             return NO_NETWORK
+        span, timeout = (result.started, trace.ended), result.timeout_seconds
         if is_timeout:
-            return HOST_LAG if stalls.explains_timeout(result.started, trace.ended, result.timeout_seconds) else None
-        is_dropped = verdict.reason in DROPPED_CONNECTION
-        return (
-            HOST_LAG if is_dropped and stalls.explains_failure(result.started, trace.ended, is_timeout=False) else None
-        )
+            # Its connection may have died unnoticed. A retry counts in no figure, and may be the last before a page.
+            may_be_lost = result.level is Level.ATTEMPT and stalls.has_stood_still(*span, timeout)
+            return HOST_LAG if may_be_lost or stalls.explains_timeout(*span, timeout) else None
+        return HOST_LAG if verdict.reason in DROPPED_CONNECTION and stalls.has_stood_still(*span) else None
 
     def _admit_warning(self, result: ProbeResult, warning: Verdict) -> bool:
         """Return False if a check has reported the same warning recently."""

@@ -73,13 +73,15 @@ class StallLog:
 
     def explains_failure(self, start: float, end: float, *, is_timeout: bool) -> bool:
         """Return True if stalls may have caused the failure of a request whose deadline was not extended."""
-        if self._overlap(start, end, STOOD_STILL_SECONDS):
+        if self.has_stood_still(start, end):
             return True
         return is_timeout and self._overlap(start, end) > MAX_LOST_RATIO * (end - start)
 
     def explains_timeout(self, start: float, end: float, timeout_seconds: float) -> bool:
-        """Return True if a check timed out without having had its time, or after a stall longer than all of it."""
+        """Return True if a check timed out without having had its time, because its stalls were not made up for."""
         planned = min(end - start, timeout_seconds)
-        lost = self._overlap(start, end) - (end - start - planned)
-        is_stale = self._overlap(start, end, max(STOOD_STILL_SECONDS, timeout_seconds)) > 0
-        return is_stale or lost > MAX_LOST_RATIO * planned
+        return self._overlap(start, end) - (end - start - planned) > MAX_LOST_RATIO * planned
+
+    def has_stood_still(self, start: float, end: float, seconds: float = 0.0) -> bool:
+        """Return True if one stall in this time was of at least ``seconds``, and long enough to lose a connection."""
+        return self._overlap(start, end, max(STOOD_STILL_SECONDS, seconds)) > 0

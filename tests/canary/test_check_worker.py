@@ -54,6 +54,15 @@ def test_a_timeout_or_a_dropped_connection_after_a_long_stall_is_repeated(tmp_pa
         assert [what for _, what in host.results()] == ["host_lag", "success"]
 
 
+def test_the_last_retry_of_a_write_counts_after_a_long_stall(tmp_path):
+    with virtual_host(tmp_path, **ORDER, within="5s") as host:
+        host.respond = from_zero(HANG)
+        host.run_until(21)
+        host.stall(60)
+        host.run_until(100)
+        assert host.results() == [(0, "timeout"), (6, "timeout"), (20, "timeout")]
+
+
 @pytest.mark.parametrize(("retries", "expected"), [({}, [30.0, 50.0]), ({"retries": 0}, [])])
 def test_a_missed_probe_is_made_up_within_the_retries(tmp_path, retries, expected):
     with virtual_host(tmp_path, **ORDER, **retries) as host:

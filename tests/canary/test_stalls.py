@@ -41,7 +41,6 @@ def test_another_failure_counts_unless_the_process_stood_still():
         ([(1.0, 4.0)], 5.0, 2, False),
         ([(1.0, 4.0)], 4.0, 2, True),  # something else than the deadline gave up
         ([], 1.0, 30, False),
-        ([(1.0, 9.0)], 10.0, 2, True),
         ([(1.0, 9.0), (21.0, 29.0)], 46.0, 30, False),
     ],
 )

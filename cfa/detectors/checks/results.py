@@ -129,11 +129,17 @@ class ServiceResults:
         return target
 
     def is_retired(self, key: TargetKey, at: float) -> bool:
-        """Return whether the check has moved on to other addresses."""
-        check = self.checks[key[0]]
-        target = check.targets[key[1]]
+        """Return whether the check has moved on to other addresses.
+
+        That is measured in their successes, since no time counts in which nothing was probed.
+        """
+        check, timing = self.checks[key[0]], self.timing(key[0])
+        target, configured = check.targets[key[1]], self._settings(key[0]).addresses
+        if len(configured) > 1 and key[1] in configured:
+            return False
         rounds = (check.successes - target.check_successes) / (len(check.targets) * max(1, len(target.votes)))
-        is_unused = rounds >= ROUNDS_UNTIL_RETIRED and at - target.last_at > self.timing(key[0]).unknown_seconds
+        rounds_in_flight = 2 * timing.timeout_seconds // timing.interval_seconds  # a restart may lose one timeout's
+        is_unused = rounds >= ROUNDS_UNTIL_RETIRED + rounds_in_flight and at - target.last_at > timing.unknown_seconds
         return is_unused or (target.last_at < check.moved_at and self._has_moved(key[0], at))
 
     def record_moves(self, at: float) -> None:

@@ -33,8 +33,8 @@ A period runs from one ping, or excused beat, to the next deadline.
 MAX_CLOCK_STEP_SECONDS = 3 * 3_600.0
 """Like cron, treat a larger step back as a correction of the clock, after which the schedule starts again."""
 MAX_HEALTHY_SPANS = 100
-CATCH_UP_SECONDS = 5.0
-"""The time that the pings which were held during a downtime get to arrive, before a deadline is enforced."""
+MIN_CATCH_UP_SECONDS, MAX_CATCH_UP_SECONDS = 1.0, 5.0
+"""The pings that were held during a downtime get as long again to arrive, within these limits."""
 
 JobCondition = Literal["new", "waiting", "healthy", "running", "late", "failing"]
 
@@ -193,8 +193,9 @@ class Job:
             state.off_until = end if end > opens_at and start < closes_at else state.off_until
             for run in state.runs.open.values():
                 run.note = END_MAY_BE_LOST
-        if start < self.deadline <= end + CATCH_UP_SECONDS:
-            state.catch_up_until = end + CATCH_UP_SECONDS
+        caught_up_at = end + min(max(MIN_CATCH_UP_SECONDS, end - start), MAX_CATCH_UP_SECONDS)
+        if start < self.deadline <= caught_up_at:
+            state.catch_up_until = caught_up_at
 
     def advance(self, at: float) -> None:
         """Time out the runs and the beat whose deadlines have passed."""

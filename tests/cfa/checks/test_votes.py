@@ -128,6 +128,18 @@ def test_an_address_that_a_reload_removes_ends_with_the_recovery_of_the_rest(fai
     assert [second for kind, second in story.messages() if kind == "resolve"] == [pytest.approx(resolved_at, abs=5)]
 
 
+def test_an_address_that_hangs_is_not_taken_for_retired_after_a_restart():
+    story = Story({"shop": {"every": "2s", "within": "20s"}})
+    for second in range(200):
+        story.second, readings = second, []
+        for address, started in (("10.0.0.1", second), ("10.0.0.2", second - 20)):
+            story.address_of = lambda _, address=address: address
+            if started >= 0 and not (started < 140 and second >= 80):
+                readings += story.readings(started, "az1", lambda _, address=address: address == "10.0.0.2")
+        story.deliver("az1", readings)
+    assert story.kinds() == ["trigger"]
+
+
 def test_spooled_failures_page_once_no_later_result_can_be_on_its_way():
     story = Story({"shop": HOURLY | {"method": "POST"}})
     play(story, 300, {(0, "az1"): False}, silent=lambda second, _: second > 5)
