@@ -96,11 +96,13 @@ class EngineProcess(Process):
         await self.stop()
         self._path.write_bytes(state)
 
-    async def reload(self, config, seconds: float) -> None:
-        """Stop, and start with another configuration after this time."""
+    async def stop_for_reload(self) -> None:
+        """Stop, and hold pings and requests until ``start_with``."""
         self._reloaded.clear()
         await self.stop()
-        await asyncio.sleep(seconds)
+
+    async def start_with(self, config) -> None:
+        """End a reload."""
         self._config = config
         await self.start()
         self._reloaded.set()

@@ -73,14 +73,16 @@ class Installation:
             self._record.acts.append(Act(at, f"canary_{kind}", at + seconds, location=zone))
 
     async def _reload(self, event: Event) -> None:
-        """Edit the file, restart the engine with it, and then change the canaries in place."""
+        """Edit the file, and change the canaries in place while the engine restarts."""
         self._edits.append(event)
         config = load(write_configuration(self._world, self._folder, self._edits))
         self._note("reload", RELOAD_SECONDS, [self.engine])
         self._record.acts.append(Act(self._now(), event.kind, self._now() + RELOAD_SECONDS, edited=event.subject))
-        await self.engine.reload(config, RELOAD_SECONDS)
+        await self.engine.stop_for_reload()
+        await asyncio.sleep(RELOAD_SECONDS)
         for canary in self._canaries.values():
             canary.reload(config.canary)
+        await self.engine.start_with(config)
 
     async def _restart(self, event: Event, processes: list) -> None:
         self._note(event.kind.partition("_")[0], event.seconds, processes)

@@ -67,18 +67,28 @@ class _Probes:
             yield from (last for first, last in spans if last - first < seconds - self.lateness)
 
     def _over_retries(self) -> Iterator[float]:
-        """A planned or first probe earns ``retries``. A check that writes uses them only after a failure or a pause."""
+        """A planned or first probe earns ``retries``. A check that writes uses them only if one failed or was lost."""
         service, limit = self.service, self.service.retry_limit
         has_failed = any(hit.service == service.name and hit.answer != "ok" for hit in self.truth.record.hits)
-        limit = 0 if service.writes and not has_failed and not self._acts(CANARY_PAUSES) else limit
+        limit = 0 if service.writes and not has_failed and not self._may_have_missed_a_probe() else limit
         if limit is None:
             return
         ends = {hit.at: self.truth.ended_by(hit) for hit in self.hits}
         for times in self._split([*self.new_at, *self.replanned_at]):
-            # A planned probe that was missed in a pause earns its retries all the same.
-            missed = [act.end - 0.01 for act in self._acts(("canary_pause",))]
+            # A planned probe that was missed earns its retries all the same.
+            missed = [act.end - 0.01 for act in self._acts(CANARY_ABSENCES)]
             sent = [(at, ends[at]) for at in times[1:]]
             yield from _excess(sent, service.every - self.lateness, limit, missed)
+
+    def _may_have_missed_a_probe(self) -> bool:
+        """Return whether a planned probe may have fallen into a pause or a restart. Only the others show its phase."""
+        every, stops = self.service.every, self._acts(CANARY_STOPS)
+        starts = [*self.new_at, *self.restarts]
+        planned = [hit.at for hit in self.hits if not any(-0.1 < hit.at - at < 0.5 for at in starts)]
+        is_unknown = self._acts(CANARY_PAUSES) or self.replanned_at or (stops and not planned)
+        return bool(is_unknown) or any(
+            (at - act.at + 0.1) % every <= act.end - act.at + 0.2 for act in stops for at in planned
+        )
 
     def _during_retry_after(self) -> Iterator[float]:
         """Only planned probes may come, and they are an interval apart."""
