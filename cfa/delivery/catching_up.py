@@ -13,7 +13,8 @@ _WEIGHTS = {"trigger": 0, "ticket": 1, "update": 2, "resolve": 3}
 def condensed(backlog: Sequence[Notification], at: float) -> Notification:
     """Return one notification that stands for an incident's ``backlog``: its end, or else its state at ``at``.
 
-    An open incident goes under the identity of its weightiest message, so a page stays a page.
+    An open incident goes under the identity of its weightiest message, so a page stays a page. That is unless only
+    followers are left, which page by themselves if they outlast their cause.
     """
     last = backlog[-1]
     events = _net_events([event for notification in backlog for event in notification.pager_events])
@@ -24,7 +25,9 @@ def condensed(backlog: Sequence[Notification], at: float) -> Notification:
     if last.is_end:
         return replace(last, incident=incident, events=events)
     ended = max((index for index, each in enumerate(backlog) if each.is_end), default=-1)
-    lead = min(backlog[ended + 1 :], key=lambda each: (_WEIGHTS[each.notify], not each.announces, -each.n))
+    has_only_followers = {each.stage for each in last.told} - {"resolved"} == {"named"}
+    leading = [last] if has_only_followers else backlog[ended + 1 :]
+    lead = min(leading, key=lambda each: (_WEIGHTS[each.notify], not each.announces, -each.n))
     return replace(lead, incident=incident, at=at if at - last.at > STALE_SECONDS else last.at, events=events)
 
 

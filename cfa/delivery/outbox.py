@@ -5,6 +5,7 @@ monotonic clock. In an active/standby pair, deliveries stop when this engine's *
 """
 
 import asyncio
+import contextlib
 import logging
 import math
 import random
@@ -37,6 +38,8 @@ ATTEMPT_TIMEOUT_SECONDS = 660.0
 
 A mail server may take ten minutes to accept a message (RFC 5321 §4.5.3.2.6). Retrying sooner could send the mail twice.
 """
+STOP_SECONDS = 2.0
+"""At a reload or a stop, deliveries in flight get this long to finish. The next run repeats the others."""
 RESEND_RESOLVED_SECONDS = 900.0
 """The time after an incident ends during which its "resolved" notification keeps being sent again.
 
@@ -138,6 +141,7 @@ class _DestinationWorker:
         self._store = outbox._store
         self._destination = destination
         self._pacer = outbox._pacers.get(destination.name) or Pacer(can_batch=False)
+        self._in_flight: set[asyncio.Task[None]] = set()
         self._busy: set[str] = set()
         """The ids of the incidents with a delivery in flight."""
         self._slow: set[str] = set()
@@ -151,18 +155,23 @@ class _DestinationWorker:
 
     async def run(self) -> None:
         async with asyncio.TaskGroup() as deliveries:
-            while True:
-                self._wake.clear()
-                try:
-                    wait = await self._start_due(deliveries)
-                except sqlite3.Error:
-                    logger.exception("cannot read the outbox")
-                    wait = MAX_POLL_SECONDS
-                try:
-                    async with asyncio.timeout(max(0.005, wait)):
-                        await self._wake.wait()
-                except TimeoutError:
-                    continue
+            try:
+                while True:
+                    await self._step(deliveries)
+            finally:
+                if self._in_flight:
+                    await asyncio.wait(self._in_flight, timeout=STOP_SECONDS)
+
+    async def _step(self, deliveries: asyncio.TaskGroup) -> None:
+        self._wake.clear()
+        try:
+            wait = await self._start_due(deliveries)
+        except sqlite3.Error:
+            logger.exception("cannot read the outbox")
+            wait = MAX_POLL_SECONDS
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(max(0.005, wait)):
+                await self._wake.wait()
 
     async def _start_due(self, deliveries: asyncio.TaskGroup) -> float:
         """Start the deliveries that are due, and return the seconds until the next check."""
@@ -178,7 +187,8 @@ class _DestinationWorker:
         for batch in batches[: self._free_slots()]:
             self._busy |= {pending.notification.incident.id for pending in batch}
             self._pacer.record_sent(batch, now)
-            deliveries.create_task(self._deliver(batch))
+            self._in_flight.add(task := deliveries.create_task(self._deliver(batch)))
+            task.add_done_callback(self._in_flight.discard)
         if self._destination.refresh_seconds is not None:
             await self._refresh(deliveries, {pending.notification.incident.id for pending in waiting}, now)
         return wait
