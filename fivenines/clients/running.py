@@ -23,6 +23,7 @@ class Running(msgspec.Struct, frozen=True):
     config_file: str
     url: str
     token_files: list[str]
+    state_dir: str = ""
 
 
 def find_running(path: Path | None) -> Running | None:

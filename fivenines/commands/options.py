@@ -7,12 +7,13 @@ from typing import Annotated
 import typer
 
 from collector.config.gateway import ListenAddress
+from fivenines.clients.running import find_running
 from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
-from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
 from fivenines_core.io.validation_errors import format_error_list
 
 # Most commands import these from here.
@@ -80,9 +81,20 @@ def load_effective_config(path: Path | None) -> Config:
     return next(iter(load_region_configs(path).values()))
 
 
+def _load_file_or_running(path: Path | None) -> Config:
+    """Load the configuration. If its file is broken while ``up`` runs, pages must still be seen and acknowledged."""
+    try:
+        return load(path, FOR_COMMANDS)
+    except ConfigError as error:
+        if not ((running := find_running(path)) and running.state_dir):
+            fail(str(error))
+        print_warnings([f"using the settings that are running, because of {str(error).splitlines()[0]}"])
+        return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=Purpose(needs=()))
+
+
 def load_region_configs(path: Path | None) -> dict[str, Config]:
     """Return the configuration of each region as :func:`load_effective_config` does, or only of the one given by ``--region``."""
-    configs, selected = region_configs(load_config_or_exit(path)), REGION.get()
+    configs, selected = region_configs(_load_file_or_running(path)), REGION.get()
     if selected is None:
         return {name: read_resolved(config) for name, config in configs.items()}
     if selected not in configs:

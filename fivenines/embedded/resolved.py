@@ -45,9 +45,8 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
 def _running(given: Config, resolved: Config) -> Running:
     cfa = resolved.cfa
     token_files = [str(file.absolute()) for file in (cfa.read_token_file, cfa.operator_token_file) if file]
-    return Running(
-        os.getpid(), str(Path(given.origin.tree.file).resolve()), f"http://{cfa.host}:{cfa.port}", token_files
-    )
+    file, url = Path(given.origin.tree.file).resolve(), f"http://{cfa.host}:{cfa.port}"
+    return Running(os.getpid(), str(file), url, token_files, str(resolved.state_dir.absolute()))
 
 
 def _write_private(path: Path, text: str) -> None:

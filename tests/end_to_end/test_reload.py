@@ -144,6 +144,9 @@ def test_up_follows_the_file_and_its_mistakes_are_tickets(tmp_path: Path) -> Non
             setup.write(cfa={"prot": 1})
             until(lambda: told(hook, "ticket"))
             assert f"{setup.file}:" in told(hook, "ticket")[0]["summary"]
+            listed = CliRunner().invoke(app, ["incidents", "--config", str(setup.file)])
+            assert "using the settings that are running" in listed.output
+            assert "reload_rejected" in listed.output, "the commands still reach the running engine"
 
 
 @pytest.mark.slow

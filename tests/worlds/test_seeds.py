@@ -26,6 +26,12 @@ def test_a_few_seeds(seed):
     assert list(search(range(seed, seed + 1))) == [(seed, [])], f"see: python -m tests.worlds --seed {seed}"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [190, 233, 373, 593, 783])
+def test_seeds_that_once_broke_a_promise(seed):
+    assert_promises_hold(range(seed, seed + 1))
+
+
 def test_reloads_of_other_services_change_nothing():
     assert_promises_hold(range(1), TWINS)
 
