@@ -8,7 +8,7 @@ from fivenines_core.model.masking import without_secrets
 
 
 class Match(NamedTuple, Generic[AnyStr]):
-    """What a pattern matched. A group that took no part is None."""
+    """The text and the groups that a pattern matched. A group that took no part is None."""
 
     whole: AnyStr
     groups: tuple[AnyStr | None, ...]

@@ -40,7 +40,7 @@ class Code(NamedTuple):
 
 
 class Reply(NamedTuple):
-    """How a call or the import ended. ``reason`` is empty if all is well."""
+    """The outcome of a call or of the import. ``reason`` is empty if all is well."""
 
     reason: str
     detail: str = ""

@@ -17,7 +17,8 @@ from canary.config.checks import AddressedCheck, Check
 from canary.config.names import format_address, host_and_port
 from canary.schedule.extra_probes import Confirmation
 from canary.schedule.plan import cells
-from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, RetryState, Trigger
+from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, Trigger
+from canary.schedule.retry_state import RetryState
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import possible_waits
 from fivenines_core.wire.observation import OperationClass

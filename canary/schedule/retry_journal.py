@@ -10,7 +10,7 @@ from pathlib import Path
 
 import msgspec
 
-from canary.schedule.retry_policy import RetryState
+from canary.schedule.retry_state import RetryState
 
 SPARE_LINES = 1_000
 """The file is written anew once its outdated lines outnumber the others by this many."""

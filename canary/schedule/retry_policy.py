@@ -21,8 +21,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
 
-import msgspec
-
+from canary.schedule.retry_state import NEVER, RESOLUTION_SECONDS, Outage, RetryState
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 
 CONFIRM_DELAY_SECONDS = 0.25
@@ -31,8 +30,6 @@ PAGE_MARGIN_SECONDS = 0.02
 RETURNING_OUTAGE_SECONDS = 120.0
 """An outage that returns soon after it was resolved pages again after this time."""
 MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 3.0, 30.0
-RESOLUTION_SECONDS = 1.0
-"""Successes are reported by the second, so only one that starts this long after a failure is known to follow it."""
 INTERMITTENT_SECONDS, INTERMITTENT_GAP_SECONDS = 10.0, 0.5
 SINGLE_FAILURE_RETRIES = 3
 WRITING_RETRIES = 2
@@ -49,8 +46,6 @@ REQUEST_EXPIRY_SECONDS = 10.0
 MAX_RESOLVED_ADDRESSES = 16
 UNWATCHED_INTERVALS = 3
 """After this many intervals without a result, the alarm engine counts a failure as the start of another outage."""
-NEVER = -1e18
-"""Earlier than any time. Unlike infinity, it can be stored as JSON."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,71 +118,6 @@ class _RateLimit:
         self._starts = [*(start for start in self._starts if at - start <= MINUTE_SECONDS + 1.0), at]
 
 
-class _Outage(msgspec.Struct):
-    """A run of failures at one address, and the recovery from it. Times are probes' starts, except ``retry_from``.
-
-    ``up_at`` is the first success after the latest failure, and ``recovered_at`` the first that the alarm engine can
-    certainly tell from it.
-    """
-
-    began_at: float
-    retry_from: float
-    failed_at: float
-    probed_at: float
-    succeeded_at: float = NEVER
-    up_at: float | None = None
-    recovered_at: float | None = None
-    is_confirmed: bool = False
-    extra_count: int = 0
-    is_intermittent: bool = False
-    """True if it began during the recovery from earlier failures."""
-
-    @property
-    def is_down(self) -> bool:
-        return self.succeeded_at <= self.failed_at
-
-    @property
-    def is_over(self) -> bool:
-        return self.recovered_at is not None and self.succeeded_at >= self.recovered_at + RECOVERY_SECONDS
-
-    def record(self, started: float, *, is_bad: bool) -> None:
-        """Record a result. Probes overlap, so results may arrive in any order."""
-        self.probed_at = max(self.probed_at, started)
-        if is_bad:
-            self.failed_at, self.is_confirmed = max(self.failed_at, started), True
-        else:
-            self.succeeded_at = max(self.succeeded_at, started)
-        if is_bad and self.up_at is not None and started > self.up_at - RESOLUTION_SECONDS:
-            self.recovered_at = None  # the alarm engine now counts from the latest success
-        known = (self.recovered_at, None if is_bad else started, self.succeeded_at)
-        good_starts = [at for at in known if at is not None and at > self.failed_at]
-        self.recovered_at = min((at for at in good_starts if at >= self.failed_at + RESOLUTION_SECONDS), default=None)
-        if self.up_at is None or self.up_at <= self.failed_at:
-            self.up_at = min(good_starts, default=None)
-
-    def forget_retry(self, at: float) -> None:
-        """Forget a retry that will give no result, so that it is due again from ``at`` on."""
-        if self.probed_at > (latest_result_at := max(self.failed_at, self.succeeded_at)):
-            self.probed_at, self.retry_from, self.extra_count = latest_result_at, at, max(0, self.extra_count - 1)
-
-    def shifted(self, seconds: float) -> "_Outage":
-        """Return a copy with all times moved."""
-        times = {name: getattr(self, name) for name in self.__struct_fields__ if name.endswith(("_at", "_from"))}
-        return msgspec.structs.replace(self, **{name: at + seconds for name, at in times.items() if at is not None})
-
-
-class RetryState(msgspec.Struct, frozen=True):
-    """What a policy must remember across a restart or a change of its check.
-
-    ``spent`` counts against ``retries``. ``result_at`` is the start of the latest probe with a result.
-    """
-
-    spent: int = 0
-    paused_until: float = NEVER
-    outages: tuple[tuple[str | None, _Outage], ...] = ()
-    result_at: float = NEVER
-
-
 class RetryPolicy:
     """The extra requests of one check on one host. An address of None stands for whichever is next in rotation."""
 
@@ -198,7 +128,7 @@ class RetryPolicy:
         self._retries = default_retries if settings.retries is None else settings.retries
         self._spent = 0
         """The extra requests since the latest planned probe."""
-        self._outages: dict[str | None, _Outage] = {}
+        self._outages: dict[str | None, Outage] = {}
         self._requests: dict[str | None, _Candidate] = {}
         self._paused_until = self._related_at = self._result_at = NEVER
         self._planned_address: str | None = None
@@ -348,7 +278,7 @@ class RetryPolicy:
         self._requests.pop(address, None)
         if len(self._outages) >= max(MAX_RESOLVED_ADDRESSES, self._settings.address_count):
             del self._outages[min(self._outages, key=lambda known: self._outages[known].failed_at)]
-        self._outages[address] = _Outage(
+        self._outages[address] = Outage(
             started, ended + CONFIRM_DELAY_SECONDS, started, started, is_intermittent=is_intermittent
         )
 
@@ -389,7 +319,7 @@ class RetryPolicy:
             if outage.is_intermittent and self._retries_left > WRITING_RETRIES:
                 yield from self._while_intermittent(outage, address)
 
-    def _while_down(self, outage: _Outage) -> Iterator[tuple[float, int]]:
+    def _while_down(self, outage: Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of each retry that a failing address is waiting for."""
         if not outage.is_confirmed and outage.probed_at <= outage.began_at:
             yield outage.retry_from, NO_RESERVE
@@ -406,13 +336,13 @@ class RetryPolicy:
         if outage.is_confirmed and gap < MAX_BACKOFF_SECONDS and not self._is_planned_every(gap):
             yield outage.probed_at + gap, BACKOFF_RESERVE
 
-    def _while_intermittent(self, outage: _Outage, address: str | None) -> Iterator[_Candidate]:
+    def _while_intermittent(self, outage: Outage, address: str | None) -> Iterator[_Candidate]:
         """Yield the next retry that samples an intermittent fault. These use at most half of the rate limit."""
         at = outage.probed_at + max(INTERMITTENT_GAP_SECONDS, 2 * MINUTE_SECONDS / self._limit.per_minute)
         if at <= (until := outage.began_at + INTERMITTENT_SECONDS):
             yield _Candidate(max(at, outage.retry_from), RELATED_RESERVE, address, expires=until)
 
-    def _while_recovering(self, outage: _Outage) -> Iterator[tuple[float, int]]:
+    def _while_recovering(self, outage: Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of the retry that confirms a recovery, unless it is already under way."""
         if outage.recovered_at is None:
             at = outage.failed_at + RESOLUTION_SECONDS
@@ -422,7 +352,7 @@ class RetryPolicy:
             yield at + PAGE_MARGIN_SECONDS, PAGE_RESERVE
 
     @staticmethod
-    def _next_page_moment(outage: _Outage, waits: tuple[float, ...]) -> float | None:
+    def _next_page_moment(outage: Outage, waits: tuple[float, ...]) -> float | None:
         """Return the first moment at which a wait has ended and since which no probe has started."""
         moments = (outage.began_at + wait + PAGE_MARGIN_SECONDS for wait in waits)
         return min((moment for moment in moments if moment > outage.probed_at), default=None)

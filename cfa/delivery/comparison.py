@@ -18,7 +18,7 @@ Level = Literal["nothing", "ticket", "reports", "return", "page", "missed"]
 
 
 class Claim(NamedTuple):
-    """Why a destination is owed an alert: by its routes, after an escalation's time, or for an ``overdue`` one."""
+    """A destination's right to an alert: by its routes, after an escalation's time, or for an ``overdue`` one."""
 
     origin: Literal["route", "escalation", "fallback"] = "route"
     after_seconds: float = 0.0

@@ -8,9 +8,10 @@ from collections.abc import AsyncIterator, Awaitable
 from canary.live_config import LiveConfig
 from collector.config.gateway import ListenAddress
 from fivenines.config import Config
+from fivenines.embedded.component_runner import ComponentRunner
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.gateway import EmbeddedGateway
-from fivenines.embedded.reloading import ComponentRunner, Reloader
+from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.restarts import keep_running
 
 READY_TIMEOUT_SECONDS = 10.0

@@ -18,13 +18,14 @@ from fivenines.config import Config, with_renames
 from fivenines.config.successors import as_saved, keep_names, rename_hints
 from fivenines.embedded import preflight, secrets, used_folder
 from fivenines.embedded.change_warnings import change_warnings
+from fivenines.embedded.component_runner import ReloadRejected
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.logs import LogFile
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.part import component_coroutine
-from fivenines.embedded.reloading import Reloader, ReloadRejected
+from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save, saved_settings
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
 from fivenines.embedded.wiring import resolve_monitoring

@@ -15,9 +15,9 @@ from prometheus_client import CollectorRegistry, disable_created_metrics
 
 from canary.live_config import LiveConfig
 from fivenines.config import Config, ConfigError, load
+from fivenines.embedded.component_runner import last_reload_gauge
 from fivenines.embedded.config_files import check_problems
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
-from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
 from fivenines.embedded.resolved import RESOLVED, saved_variables
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc

@@ -10,10 +10,11 @@ from collections.abc import AsyncIterator
 from fivenines.config import Config
 from fivenines.config.changes import RESTART_ONLY_KEYS
 from fivenines.config.regions import is_witness, region_configs
+from fivenines.embedded.component_runner import ComponentRunner, ReloadRejected
 from fivenines.embedded.component_specs import ComponentSpec, stack_components
 from fivenines.embedded.part import PARTS_FOLDER, RELOAD_REJECTED_FILE
 from fivenines.embedded.reload_socket import ReloadRequest, find_reload_sockets, send_reload_request
-from fivenines.embedded.reloading import ComponentRunner, Reloader, ReloadRejected
+from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save
 from fivenines.embedded.stack import READY_TIMEOUT_SECONDS, Progress, Stack, running_regions, with_default_hooks
 from fivenines.embedded.supervisor import READY_POLL_SECONDS, http_status

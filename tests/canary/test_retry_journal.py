@@ -2,7 +2,7 @@
 
 from canary.schedule import retry_journal
 from canary.schedule.retry_journal import RetryJournal
-from canary.schedule.retry_policy import RetryState
+from canary.schedule.retry_state import RetryState
 
 
 def stored(path, monotonic=50.0, utc=1030.0):

@@ -1,8 +1,8 @@
 """A runner of components for tests of reloads, which runs nothing."""
 
 from fivenines.config import Config
+from fivenines.embedded.component_runner import ComponentRunner
 from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
-from fivenines.embedded.reloading import ComponentRunner
 
 
 class RecordingRunner(ComponentRunner):

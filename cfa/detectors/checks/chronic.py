@@ -35,14 +35,14 @@ class ChronicRule(msgspec.Struct, array_like=True):
         if (alert := self.alert) and self.test.is_clean(now - alert.counts.last_failure_at):
             alert.end(Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED)
             ended.append(alert)
-            self.start_anew()
+            self.reset()
         if (failure := self.isolated) and now - failure.example.at > _seconds_to_confirm(votes, failure, now):
             self.isolated = None
             if votes.results.get(failure.target):
                 self._count(votes, failure)
         return ended
 
-    def start_anew(self) -> None:
+    def reset(self) -> None:
         """Forget the alert, which has ended, and its evidence."""
         self.alert, self.test = None, ChronicTest()
 

@@ -185,7 +185,7 @@ class ServiceMonitor:
         if alert.kind == "outage":
             self._outage.alert = None
         elif alert.kind == "chronic":
-            self._chronic.start_anew()
+            self._chronic.reset()
         else:
             del self._location.alerts[alert.location]
 

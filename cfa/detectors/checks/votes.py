@@ -23,7 +23,7 @@ KEPT_RECENT_FAILURES = 32
 
 @dataclass(slots=True)
 class Environment:
-    """What the monitors of all services share.
+    """The settings and the attendance that all monitors share.
 
     ``false_pages_per_year`` is one service's allowance for the chronic test. ``removed`` maps ``endpoint=CHECK`` to the
     time of its removal. ``burn_severity`` returns the severity of the optional burn-rate rules that a service meets.
@@ -43,7 +43,7 @@ class Environment:
 
 
 class VotesState(msgspec.Struct, array_like=True):
-    """What a snapshot stores of :class:`ServiceVotes`."""
+    """The stored form of :class:`ServiceVotes`."""
 
     checks: dict[str, CheckResults] = {}
     history: OutageHistory = msgspec.field(default_factory=OutageHistory)

@@ -105,7 +105,7 @@ class Job:
 
     @property
     def failure(self) -> JobFailure | None:
-        """Why the job is failing: its latest failure or, once a run has succeeded, another that still hangs."""
+        """The latest failure or, once a run has succeeded, another that still hangs."""
         return self.state.failure or next(reversed(self.state.runs.hung.values()), None)
 
     @property

@@ -1,0 +1,77 @@
+"""The failures and the recovery that a check's retries follow, in a form that can be stored (pure)."""
+
+import msgspec
+
+from fivenines_core.model.page_after import RECOVERY_SECONDS
+
+RESOLUTION_SECONDS = 1.0
+"""Successes are reported by the second, so only one that starts this long after a failure is known to follow it."""
+NEVER = -1e18
+"""Earlier than any time. Unlike infinity, it can be stored as JSON."""
+
+
+class Outage(msgspec.Struct):
+    """A run of failures at one address, and the recovery from it. Times are probes' starts, except ``retry_from``.
+
+    ``up_at`` is the first success after the latest failure, and ``recovered_at`` the first that the alarm engine can
+    certainly tell from it.
+    """
+
+    began_at: float
+    retry_from: float
+    failed_at: float
+    probed_at: float
+    succeeded_at: float = NEVER
+    up_at: float | None = None
+    recovered_at: float | None = None
+    is_confirmed: bool = False
+    extra_count: int = 0
+    is_intermittent: bool = False
+    """True if it began during the recovery from earlier failures."""
+
+    @property
+    def is_down(self) -> bool:
+        """True if no success has followed the latest failure."""
+        return self.succeeded_at <= self.failed_at
+
+    @property
+    def is_over(self) -> bool:
+        """True if a second success has confirmed the recovery."""
+        return self.recovered_at is not None and self.succeeded_at >= self.recovered_at + RECOVERY_SECONDS
+
+    def record(self, started: float, *, is_bad: bool) -> None:
+        """Record a result. Probes overlap, so results may arrive in any order."""
+        self.probed_at = max(self.probed_at, started)
+        if is_bad:
+            self.failed_at, self.is_confirmed = max(self.failed_at, started), True
+        else:
+            self.succeeded_at = max(self.succeeded_at, started)
+        if is_bad and self.up_at is not None and started > self.up_at - RESOLUTION_SECONDS:
+            self.recovered_at = None  # the alarm engine now counts from the latest success
+        known = (self.recovered_at, None if is_bad else started, self.succeeded_at)
+        good_starts = [at for at in known if at is not None and at > self.failed_at]
+        self.recovered_at = min((at for at in good_starts if at >= self.failed_at + RESOLUTION_SECONDS), default=None)
+        if self.up_at is None or self.up_at <= self.failed_at:
+            self.up_at = min(good_starts, default=None)
+
+    def forget_retry(self, at: float) -> None:
+        """Forget a retry that will give no result, so that it is due again from ``at`` on."""
+        if self.probed_at > (latest_result_at := max(self.failed_at, self.succeeded_at)):
+            self.probed_at, self.retry_from, self.extra_count = latest_result_at, at, max(0, self.extra_count - 1)
+
+    def shifted(self, seconds: float) -> "Outage":
+        """Return a copy with all times moved."""
+        times = {name: getattr(self, name) for name in self.__struct_fields__ if name.endswith(("_at", "_from"))}
+        return msgspec.structs.replace(self, **{name: at + seconds for name, at in times.items() if at is not None})
+
+
+class RetryState(msgspec.Struct, frozen=True):
+    """The state that a policy keeps across a restart or a change of its check.
+
+    ``spent`` counts against ``retries``. ``result_at`` is the start of the latest probe with a result.
+    """
+
+    spent: int = 0
+    paused_until: float = NEVER
+    outages: tuple[tuple[str | None, Outage], ...] = ()
+    result_at: float = NEVER
