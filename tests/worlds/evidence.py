@@ -3,12 +3,10 @@
 from collections.abc import Iterator
 from math import inf
 
+from tests.worlds.failures import ROUNDING_SECONDS
 from tests.worlds.record import Hit
 from tests.worlds.truth import RECOVERY, Belief, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, Destination
-
-ROUNDING_SECONDS = 1.0
-"""Successes are reported by the second."""
 
 
 def unproven_recovery(truth: Truth, destination: Destination, belief: Belief) -> Iterator[Violation]:

@@ -4,6 +4,7 @@ from dataclasses import replace
 from random import Random
 
 from tests.worlds.mishaps import ABSENT_PROCESSES, FOREVER, OTHER_PLOTS, add_mishap
+from tests.worlds.repeats import with_repeats
 from tests.worlds.world import ABSENCES, CONDITIONS, OUTAGES, Destination, Event, Service, World
 
 NAMES = (
@@ -17,7 +18,10 @@ TIMINGS = {(1, 1): 1, (2, 2): 1, (5, 2): 4, (10, 5): 6, (30, 10): 4, (60, 30): 6
 
 
 def generate(seed: int) -> World:
-    """Return the world of a seed. In half of them, something happens to fivenines itself."""
+    """Return the world of a seed. In half of them, something happens to fivenines itself. One in ten has repeats."""
+    if seed % 10 == 5:
+        world = with_repeats(Random(f"repeats {seed}"), _with_plots(seed))
+        return replace(world, events=_possible(world, world.events))
     world, rng = _with_plots(seed), Random(f"mishaps {seed}")
     if world.seconds >= 1000 or len(world.services) > 8 or rng.random() < 0.42:
         return world

@@ -151,7 +151,7 @@ def _why_needless(truth: Truth, destination: Destination, service: Service, page
         return "not_theirs"
     if truth.is_surely_muted(service, decided_at, page.at):
         return "muted"
-    if not truth.may_have_paged(service, page.at):
+    if not truth.may_have_paged(service, page):
         return "blip"
     if truth.acts(("restore",), until=page.at) or truth.acts_on(service, "resolve", until=page.at):
         return None

@@ -8,14 +8,20 @@ from pathlib import Path
 from types import CodeType
 from typing import NamedTuple
 
+from tests.worlds.search import PROMISES, Trial
+
 
 class Fault(NamedTuple):
-    """In ``function``, the text ``right`` becomes ``wrong``. ``seed`` is the one that last found it."""
+    """In ``function``, the text ``right`` becomes ``wrong``. ``seed`` is the one that last found it.
+
+    The fault is sought with ``trial``.
+    """
 
     function: str
     right: str
     wrong: str
     seed: int = 0
+    trial: Trial = PROMISES
 
 
 FAULTS = {

@@ -1,9 +1,7 @@
-"""Faults to plant in votes, retries and reloads. They were chosen without sight of the generator and the oracle.
-
-A seed of None means that none of the first 120 finds the fault. The seeds of the reload faults are those of ``--twins``.
-"""
+"""Faults to plant in votes, retries and reloads. They were chosen without sight of the generator and the oracle."""
 
 from tests.worlds.planted import Fault
+from tests.worlds.search import TWINS
 
 FAULTS = {
     "a_silent_location_still_votes": Fault(
@@ -28,13 +26,13 @@ FAULTS = {
         "cfa.detectors.checks.target:Vote.record_failure",
         "not self.is_down or ",
         "",
-        seed=None,
+        seed=55,
     ),
     "a_planned_probe_earns_no_retries": Fault(
         "canary.schedule.retry_policy:RetryPolicy._record_planned",
         "self._spent = 0",
         "pass",
-        seed=None,
+        seed=5,
     ),
     "a_restart_forgets_the_spent_retries": Fault(
         "canary.schedule.retry_policy:RetryPolicy.resume",
@@ -53,17 +51,20 @@ FAULTS = {
         "self.policies.continue_from(previous, unchanged, monotonic())",
         "pass",
         seed=3,
+        trial=TWINS,
     ),
     "a_reload_moves_the_phases": Fault(
         "canary.check_worker:CheckWorker._start_schedules",
         "origin=self._origin",
         "origin=start",
         seed=1,
+        trial=TWINS,
     ),
     "a_reload_leaves_the_old_schedule_running": Fault(
         "canary.check_worker:CheckWorker.apply",
         "self._open_loop.hand_over()",
         "monotonic()",
         seed=1,
+        trial=TWINS,
     ),
 }

@@ -8,7 +8,7 @@ from tests.worlds.record import Act
 from tests.worlds.truth import CANARY_ABSENCES, CANARY_PAUSES, CANARY_STOPS, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, RETRY_AFTER_SECONDS, Service
 
-MAX_PER_SECOND, MIN_PER_MINUTE, RATE_FACTOR = 4, 10, 10
+MAX_PER_SECOND = 4
 FIRST_PROBE_SECONDS = 2.5
 """A first probe waits its turn, and gives way to a planned one that is two seconds away."""
 
@@ -61,7 +61,7 @@ class _Probes:
 
     def _over_rate(self) -> Iterator[float]:
         """The rates hold for one version of a check in one run of a canary."""
-        limits = (MAX_PER_SECOND, 1.0), (max(MIN_PER_MINUTE, RATE_FACTOR * 60 // self.service.every), 60.0)
+        limits = (MAX_PER_SECOND, 1.0), (self.service.max_per_minute, 60.0)
         for times, (limit, seconds) in product(self._split([*self.new_at, *self.restarts]), limits):
             spans = zip(times, times[limit:], strict=False)
             yield from (last for first, last in spans if last - first < seconds - self.lateness)

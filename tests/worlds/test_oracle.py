@@ -211,6 +211,37 @@ def test_retries_lead_from_a_failure_to_its_page_across_a_restart():
     assert broken(*story, **settings) == {"paged_once_seen"}
 
 
+def blips(*starts, seconds=5):
+    """Return outages of a check that runs every 5 s, each with its probes."""
+    failures = [hit for at in starts for hit in probes("error", at + 0.5, at + 0.8, at + seconds - 1)]
+    good = probes("ok", *(at + 0.5 for at in range(0, 900, 5) if at not in starts))
+    return [*(Event(at, "error", "oak", seconds) for at in starts), *failures, *good]
+
+
+@pytest.mark.parametrize(
+    ("story", "is_needless"),
+    [
+        pytest.param(blips(20, 35), True, id="too short together"),
+        pytest.param(blips(20, 120, 220), False, id="long enough together"),
+        pytest.param(blips(20, 120, 720), True, id="over ten minutes apart"),
+        pytest.param(blips(20, 30, 45, seconds=2), False, id="a partial failure"),
+        pytest.param(blips(20, 30, 65, seconds=2), True, id="a span without a failure"),
+    ],
+)
+def test_blips_page_only_if_they_add_up_or_are_a_partial_failure(story, is_needless):
+    at = max(each.end for each in story if type(each) is Event)
+    rules = broken(*story, chat(at, "PAGE oak"), services=(replace(OAK, page_after=10),), seconds=at + 1)
+    assert rules == ({"needless_blip"} if is_needless else set())
+
+
+def test_retries_lead_from_a_later_failure_to_its_update():
+    story = (Event(0, "error", "oak", 50), *probes("error", 0, 0.3, 10), chat(10.1, "PAGE oak"), *probes("ok", 60, 70))
+    story += (chat(70.1, "RESOLVED oak"), Event(110, "error", "oak", 500), *probes("error", 120))
+    settings = {"services": (replace(OAK, every=60, page_after=10, writes=True),), "seconds": 170}
+    assert broken(*story, *probes("error", 120.3, 130), chat(130.1, "UPDATE oak: again"), **settings) == set()
+    assert broken(*story, **settings) == {"paged_once_seen"}
+
+
 def test_a_restart_earns_no_retries():
     story = (Event(0, "error", "oak", 500), *probes("error", 0, 0.3, 20), chat(20.1, "PAGE oak"), canary(30, "kill", 1))
     settings = {"services": (replace(OAK, every=60, page_after=20, writes=True),), "seconds": 100}

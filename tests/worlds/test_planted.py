@@ -1,17 +1,18 @@
-"""The worlds find faults that are planted in triage and delivery."""
+"""The worlds find faults that are planted in triage, delivery, votes, retries and reloads."""
 
 import pytest
 
-from tests.worlds.generate import generate
-from tests.worlds.oracle import judge
+from tests.worlds import planted_evidence
 from tests.worlds.planted import FAULTS, Fault, planted
 from tests.worlds.play import play
 
+ALL_FAULTS = FAULTS | planted_evidence.FAULTS
 SEEDS = range(300)
 
 
 def finds(seed: int, fault: Fault) -> bool:
     """Return whether a seed breaks a promise with the fault, and none without it."""
+    generate, judge, _ = fault.trial
     with planted(fault):
         violations = judge(play(generate(seed)))
     # A fault that only raises an exception would say nothing about the rules.
@@ -19,9 +20,9 @@ def finds(seed: int, fault: Fault) -> bool:
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.parametrize("name", ALL_FAULTS)
 def test_a_planted_fault_is_found(name):
-    fault = FAULTS[name]
+    fault = ALL_FAULTS[name]
     found = next((seed for seed in dict.fromkeys((fault.seed, *SEEDS)) if finds(seed, fault)), None)
     assert found is not None, f"none of {len(SEEDS)} seeds finds it: strengthen the generator or the oracle"
     print(f"seed {found} finds {name}")

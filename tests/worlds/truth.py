@@ -5,6 +5,7 @@ from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
+from tests.worlds.failures import Failures
 from tests.worlds.messages import Message, read_messages
 from tests.worlds.record import Act, Hit, Record
 from tests.worlds.world import (
@@ -126,11 +127,12 @@ class Truth:
             is_excused = is_reported is False and self.acts(ENGINE_ABSENCES)
             missing = service.every * (3 if is_excused else 1) + JOB_GRACE_SECONDS
             return service.run_seconds + (0.0 if is_reported else missing)
+        probing = service.every * (1 if service.retries != 0 else 2) + 2 * service.within
+        return self._longest_wait(service, at) + probing + self._retry_after(service)
+
+    def _longest_wait(self, service: Service, at: float) -> float:
         had_short_outage = any(each.at + HOLD < at + service.every + 60 for each in self.outages(service, at))
-        wait = service.page_after or (30 if had_short_outage else 3)
-        return (
-            wait + service.every * (1 if service.retries != 0 else 2) + 2 * service.within + self._retry_after(service)
-        )
+        return service.page_after or (30 if had_short_outage else 3)
 
     def _retry_after(self, service: Service) -> float:
         return RETRY_AFTER_SECONDS if self.world.happenings(("busy",), service.name) else 0.0
@@ -141,24 +143,43 @@ class Truth:
     def due_once_seen(self, service: Service, outage: Event) -> float:
         """Return the time by which retries have led from the first failed request to a page, or infinity.
 
-        They promise that for a service's first trouble, unless too few of them are left.
+        They promise that for each outage that follows a good response, unless too few of them are left.
         """
         limit = service.retry_limit
         hits = [hit for hit in self.hits(service) if outage.at <= hit.at < outage.end]
         seen = next((hit for hit in hits if not self.is_lost(hit)), None)
-        is_first = outage is self.outages(service)[0] and not self.world.happenings(("cut",), service.name)
-        if service.is_job or not (seen and is_first):
+        if service.is_job or not seen or self.world.happenings(("cut",), service.name):
+            return inf
+        if outage is not self.outages(service)[0] and not self._begins_afresh(service, outage, seen):
             return inf
         # Another location begins only when it is asked, one timeout later.
         timeouts = (2 if self.world.locations == 1 else 3) * service.within * self._has_hung(service)
         # A failure that was seen while something was away counts once its location has been back for a while.
         settling = LAPSE if self.acts((*ENGINE_ABSENCES, *CANARY_ABSENCES), until=outage.end) else 0.0
-        seconds = (service.page_after or (3 if limit is None else 30)) + max(timeouts, settling)
+        wait = self._longest_wait(service, outage.at) if limit is None else service.page_after or 30
+        seconds = wait + max(timeouts, settling)
         seconds += self._retry_after(service) * self.world.locations
         due_at = self.after(seen.at, seconds)
         for change in self.edits(service, "change", seen.at):
             due_at = self.after(change.end, seconds) if change.at < due_at else due_at
         return due_at if limit is None or self._has_retries_until(service, hits, due_at) else inf
+
+    def _begins_afresh(self, service: Service, outage: Event, seen: Hit) -> bool:
+        """Return whether each location has seen the end of the previous outage, and has requests left for this one.
+
+        It takes three to page, and a location must have one more to answer another's call. A failure soon after a good
+        response may be that of a retry, which a check with limited retries has then spent.
+        """
+        needed = 3 + (self.world.locations > 1)
+        for location in {hit.location for hit in self.hits(service)}:
+            earlier = [hit for hit in self.hits(service) if hit.location == location and hit.at < outage.at]
+            if not earlier or earlier[-1].answer != "ok" or self.is_lost(earlier[-1]):
+                return False
+            if sum(hit.at > seen.at - 60 for hit in earlier) + needed > service.max_per_minute:
+                return False
+            if service.retry_limit is not None and seen.at - earlier[-1].at < RECOVERY + SLACK:
+                return False
+        return True
 
     def _has_retries_until(self, service: Service, failures: list[Hit], due_at: float) -> bool:
         """Return whether limited retries surely last from the first of these failures to the page.
@@ -171,25 +192,49 @@ class Truth:
         is_alone, is_rare = len(dead) == self.world.locations - 1, service.every > 60
         is_first_probe = began_at < 1 or self.edits(service, "change", began_at - 1, began_at)
         is_enough = limit >= 2 - (is_alone and is_rare) and (is_alone or is_rare)
-        is_intact = (service.writes or is_first_probe) and not any(
-            self.is_lost(hit) for hit in failures if hit.at < due_at
-        )
+        is_planned = service.writes or is_first_probe or not self._may_be_asked_for(service, began_at)
+        is_intact = is_planned and not any(self.is_lost(hit) for hit in failures if hit.at < due_at)
         return bool(is_enough and is_intact) and len(dead | agreeing) == self.world.locations
 
-    def may_have_paged(self, service: Service, at: float) -> bool:
-        """Return whether a service may have been down for its ``page_after`` by then.
+    def _may_be_asked_for(self, service: Service, at: float) -> bool:
+        """Return whether a check that only reads may just have been probed for another's failure, or after an absence."""
+        since = at - service.within - RECOVERY - SLACK
+        others = [hit for hit in self.record.hits if hit.service != service.name or hit.is_extra_check]
+        has_failed = any(
+            hit.answer != "ok" and hit.at <= at and since <= self.ended_by(hit) for hit in others if hit.location
+        )
+        return has_failed or bool(self.acts((*CANARY_STOPS, *CANARY_PAUSES), since, at))
 
-        Several blips add up, and may look like one outage.
-        """
-        outages, cuts = self.outages(service, at), self.world.happenings(("cut",), service.name)
-        if len(outages) + bool(cuts) > 1 or (
-            cuts and any(self._may_be_quorum(service, cuts, t) for t in range(int(at) + 1))
-        ):
+    def may_have_paged(self, service: Service, page: Message) -> bool:
+        """Return whether a service may have met one of the rules for a page, in the trouble that this one is about."""
+        at, outages = page.at, self.outages(service, page.at)
+        if service.is_job:
+            return bool(outages or self.acts(("clock_ahead",), until=at))
+        cuts = self.world.happenings(("cut",), service.name)
+        if cuts and any(self._may_be_quorum(service, cuts, t) for t in range(int(at) + 1)):
             return True
-        if service.is_job and self.acts(("clock_ahead",), until=at):
+        is_distorted = self.acts(("restore", *CLOCK_STEPS), until=at)  # good results are lost, or times are wrong
+        if is_distorted and len(outages) > 1:
             return True
-        wait = 0 if service.is_job else service.page_after or 3
-        return any(min(outage.end, at) - outage.at >= wait for outage in outages)
+        latest = self.outages(service, self.decided_from(page))[-1:]
+        since = self.began_at(service, latest[0], is_held=True) if latest else 0.0
+        waits = (service.page_after,) if service.page_after else (3, 30)
+        if any(min(outage.end, at) - outage.at >= waits[0] for outage in outages if outage.at >= since):
+            return True
+        failures = self._failures(service, at)
+        is_chronic = "intermittent" in page.text and failures.may_be_chronic(self.world.locations)
+        is_met = is_chronic or failures.have_added_up(waits[0], since) or any(map(failures.may_be_partial, waits))
+        return len(outages) + bool(cuts) > 1 and is_met
+
+    def _failures(self, service: Service, until: float) -> Failures:
+        """Return the failures in a service's outages, and the good responses that fivenines surely knows of."""
+        outages = self.world.happenings(OUTAGES, service.name)
+        hits = [
+            hit if any(each.at <= hit.at < each.end for each in outages) else hit._replace(answer="ok")
+            for hit in self.record.hits
+            if hit.service == service.name and hit.at < until and not (hit.answer == "ok" and self.is_lost(hit))
+        ]
+        return Failures(service, hits, self.lateness())
 
     def _may_be_quorum(self, service: Service, cuts: list[Event], at: float) -> bool:
         """Return whether the living locations that are cut off may outnumber those that surely vote for the service."""
@@ -201,7 +246,7 @@ class Truth:
         unsure = {act.location for act in absences if act.end - act.at > LAPSE - 5 or service.retry_limit is not None}
         good = {hit.location for hit in self.hits(service) if hit.answer == "ok" and hit.at < at - 1}
         is_forgotten = self.acts(("restore", *CLOCK_STEPS), until=at)
-        return len(failing) > (0 if is_forgotten else len(good - failing - unsure - dead))
+        return len(failing) > (0 if is_forgotten or service.quorum == 1 else len(good - failing - unsure - dead))
 
     def seconds_to_recover(self, service: Service) -> float:
         """Return the longest time from the end of an outage until its recovery is confirmed."""

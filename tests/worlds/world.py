@@ -40,6 +40,11 @@ class Service:
         """The documented number of extra requests for each planned probe, or None if only their rate is limited."""
         return 2 if self.writes and self.retries is None else self.retries
 
+    @property
+    def max_per_minute(self) -> int:
+        """The documented limit of a check's requests from one location: ten times its rate, and at least ten."""
+        return max(10, 10 * 60 // self.every)
+
 
 @dataclass(frozen=True)
 class Destination:
