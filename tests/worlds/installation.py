@@ -16,6 +16,8 @@ from tests.worlds.record import Act, Record
 from tests.worlds.world import PAUSES, RELOADS, STOPPED_SHARE, Event, write_configuration
 
 RELOAD_SECONDS = 0.3
+MAX_STOP_SECONDS = 2.1
+"""A stopping engine waits two seconds for deliveries in flight. Any longer stop excuses nothing."""
 
 
 class Installation:
@@ -76,9 +78,10 @@ class Installation:
         """Edit the file, and change the canaries in place while the engine restarts."""
         self._edits.append(event)
         config = load(write_configuration(self._world, self._folder, self._edits))
-        self._note("reload", RELOAD_SECONDS, [self.engine])
-        self._record.acts.append(Act(self._now(), event.kind, self._now() + RELOAD_SECONDS, edited=event.subject))
+        at = self._now()
         await self.engine.stop_for_reload()
+        end = min(self._now(), at + MAX_STOP_SECONDS) + RELOAD_SECONDS
+        self._record.acts += [Act(at, "reload", end), Act(at, event.kind, end, edited=event.subject)]
         await asyncio.sleep(RELOAD_SECONDS)
         for canary in self._canaries.values():
             canary.reload(config.canary)

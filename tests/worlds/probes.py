@@ -11,6 +11,7 @@ from tests.worlds.world import CLOCK_STEPS, RETRY_AFTER_SECONDS, Service
 MAX_PER_SECOND = 4
 FIRST_PROBE_SECONDS = 2.5
 """A first probe waits its turn, and gives way to a planned one that is two seconds away."""
+Span = tuple[float, float]
 
 
 def wrong_probes(truth: Truth) -> Iterator[Violation]:
@@ -76,7 +77,7 @@ class _Probes:
         ends = {hit.at: self.truth.ended_by(hit) for hit in self.hits}
         for times in self._split([*self.new_at, *self.replanned_at]):
             # A planned probe that was missed earns its retries all the same.
-            missed = [act.end - 0.01 for act in self._acts(CANARY_ABSENCES)]
+            missed = [(act.at - 0.1, act.end - 0.01) for act in self._acts(CANARY_ABSENCES)]
             sent = [(at, ends[at]) for at in times[1:]]
             yield from _excess(sent, service.every - self.lateness, limit, missed)
 
@@ -129,18 +130,19 @@ class _Probes:
                 yield hit.at
 
 
-def _excess(sent: list[tuple[float, float]], interval: float, retries: int, missed: list[float]) -> Iterator[float]:
+def _excess(sent: list[Span], interval: float, retries: int, missed: list[Span]) -> Iterator[float]:
     """Yield the first request that is too many, whichever ones are taken for the planned probes.
 
     ``sent`` has the start and the end of each. Until a planned probe ends, the retries of the one before may be used.
-    At the ``missed`` times, a planned probe may have been due without a request.
+    In each ``missed`` span, a planned probe may have been due without a request.
     """
     earliest = {retries: -inf}  # by the number of retries left, the earliest time that their planned probe may have had
-    for at, end, cost in sorted([*((at, end, 1) for at, end in sent), *((at, at, 0) for at in missed)]):
+    steps = [*((at, end, 1, at) for at, end in sent), *((until, until, 0, start) for start, until in missed)]
+    for at, end, cost, planned_from in sorted(steps):
         meanwhile = sum(at < other <= end for other, _ in sent)
         options = [(left - cost, since) for left, since in earliest.items() if left >= cost]
         options += [
-            (retries + min(left, meanwhile), at if cost else since + interval)
+            (retries + min(left, meanwhile), max(planned_from, since + interval))
             for left, since in earliest.items()
             if since + interval <= at
         ]
