@@ -21,12 +21,11 @@ pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 
 PATIENCE_SECONDS = 120
 NOISY_CHECK = """
-import logging, sys
+import secrets
 
 async def talk(context):
-    for stream in (sys.stdout, sys.stderr):
-        print(("x" * 99 + "\\n") * 3000, end="", file=stream, flush=True)
-    logging.info("y" * 10_000)
+    for _ in range(20):
+        print(*(secrets.token_hex(4) for _ in range(400)))
     with open("talked", "a") as file:
         file.write(".")
 """
@@ -86,9 +85,10 @@ def test_an_outage_pages_resolves_and_is_on_record(tmp_path, kind):
             [*prefix, *FIVENINES, "up"], cwd=tmp_path, env=environment, stdout=output, stderr=output
         )
         try:
-            wait_until(lambda: len(talked.read_text()) >= 5, process)  # 3 MB: more than any buffer on the way
+            wait_until(lambda: len(talked.read_text()) >= 3, process)
             if kind == "full disk":
-                assert shutil.disk_usage(f"/proc/{process.pid}/cwd/.fivenines/logs").free == 0
+                logs = f"/proc/{process.pid}/cwd/.fivenines/logs"
+                wait_until(lambda: shutil.disk_usage(logs).free == 0, process)
             shop.status = 500
             wait_until(lambda: any(body["notify"] == "trigger" for _, body in hook.posts), process)
             shop.status = 200

@@ -41,11 +41,11 @@ def test_the_container_has_a_reachable_console_and_keeps_its_state_in_the_volume
     copy_deploy(tmp_path)
     with network(tmp_path, "container") as (world, container):
         printed = world.run('cd ..; docker() { printf "%s\\n" "$@"; }\n' + blocks(PAGE, "In a container")[0])
-        *options, image, command = printed.splitlines()
+        *options, image, command, flag = printed.splitlines()
         values = list(pairwise(options))
         for source, target, *mode in (value.split(":") for option, value in values if option == "--volume"):
             mount(container, tmp_path / source, target, mode == ["ro"])
-        inside = start_container(container, [*ENTRYPOINT, command], {}, dict(values)["--workdir"])
+        inside = start_container(container, [*ENTRYPOINT, command, flag], {}, dict(values)["--workdir"])
         console = f"container:{dict(values)['--publish'].rpartition(':')[2]}"
         until(lambda: world.run(f"curl -sf {console}/api/health || true"))
         assert json.loads(world.run(f"curl -sf {console}/healthz")) == {"serving": True}
