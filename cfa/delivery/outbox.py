@@ -124,6 +124,10 @@ class Outbox:
         if dropped:
             logger.warning("gave up %d notices for destinations that are no longer configured", dropped)
         self.delivered_at = await self._store.run(self._store.last_delivery_times) | self.delivered_at
+        paged_at = await self._store.run(self._store.last_delivery_times, "trigger")
+        at, now = self._clock(), self.monotonic()
+        for name, pacer in self._pacers.items():  # a time in the future means that the clock was set back
+            pacer.resume(*(now - abs(at - times.get(name, 0.0)) for times in (self.delivered_at, paged_at)))
         async with asyncio.TaskGroup() as tasks:
             for destination in self._destinations:
                 name = f"outbox-{destination.name}"

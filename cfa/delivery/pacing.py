@@ -111,6 +111,10 @@ class Pacer:
             for rows in runs
         }
 
+    def resume(self, sent_at: float, paged_at: float) -> None:
+        """Go on from the last message and the last page of an earlier run, so that a reload shortens no grouping."""
+        self._last_sent_at, self._paged_at = max(self._last_sent_at, sent_at), max(self._paged_at, paged_at)
+
     def record_sent(self, batch: Batch, now: float) -> None:
         """Record that a message is being sent."""
         if batch[0].notification.incident.is_test:

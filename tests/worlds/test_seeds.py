@@ -32,6 +32,12 @@ def test_seeds_that_once_broke_a_promise(seed):
     assert_promises_hold(range(seed, seed + 1))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [98, 112])
+def test_twins_that_once_differed(seed):
+    assert_promises_hold(range(seed, seed + 1), TWINS)
+
+
 def test_reloads_of_other_services_change_nothing():
     assert_promises_hold(range(1), TWINS)
 

@@ -137,15 +137,30 @@ class OutboxRows:
         )
 
     def last_delivered(self, destination: str, since: float) -> list[Notification]:
-        """Return the last notification delivered to ``destination`` about each incident, unless it ended by ``since``."""
+        """Return the last notification delivered to ``destination`` about each incident, unless it ended by ``since``.
+
+        One is left out if its address has since been notified under another name, as after a reload.
+        """
         rows = self._db.execute(
             "SELECT told.body, MAX(number), i.closed_at FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
             "ON told.incident = i.id WHERE COALESCE(i.closed_at, 9e18) >= ? AND destination = ? "
             "AND delivered_at IS NOT NULL GROUP BY told.incident",
             (since, destination),
         )
-        latest = [(msgspec.json.decode(body, type=Notification), closed_at) for body, _, closed_at in rows]
-        return [each for each, closed_at in latest if (each.at >= since if each.is_end else closed_at is None)]
+        latest = [(msgspec.json.decode(body, type=Notification), *others) for body, *others in rows]
+        return [
+            each
+            for each, number, closed_at in latest
+            if (each.at >= since if each.is_end else closed_at is None) and not self._is_superseded(each, number)
+        ]
+
+    def _is_superseded(self, notification: Notification, number: int) -> bool:
+        later = self._db.execute(
+            "SELECT 1 FROM outbox WHERE incident = ? AND number > ? AND destination != ? "
+            "AND json_extract(CAST(body AS TEXT), '$.address') = ?",
+            (notification.incident.id, number, notification.destination, notification.address or None),
+        )
+        return later.fetchone() is not None
 
     def with_deliveries(self, incidents: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
         """Add to each incident's JSON its escalations and fallbacks, on the timeline, and the field ``told``.
@@ -164,13 +179,14 @@ class OutboxRows:
             insort(by_id[name]["timeline"], msgspec.to_builtins(entry), key=lambda each: each["at"])
         return list(by_id.values())
 
-    def last_delivery_times(self) -> dict[str, float]:
-        """Return the time of each destination's last successful delivery."""
-        return dict(
-            self._db.execute(
-                "SELECT destination, MAX(delivered_at) FROM outbox WHERE delivered_at IS NOT NULL GROUP BY destination"
-            ).fetchall()
+    def last_delivery_times(self, kind: NotificationKind | None = None) -> dict[str, float]:
+        """Return the time of each destination's last successful delivery, of any kind or of this one."""
+        rows = self._db.execute(
+            "SELECT destination, MAX(delivered_at) FROM outbox "
+            "WHERE delivered_at IS NOT NULL AND notify = COALESCE(?, notify) GROUP BY destination",
+            (kind,),
         )
+        return dict(rows.fetchall())
 
     def times_to_page(self, since: float, until: float = 1e18, limit: int = 1000) -> list[float]:
         """Return the seconds from first failure to first delivered page of availability incidents, newest first.
