@@ -27,7 +27,7 @@ def test_a_few_seeds(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [190, 233, 373, 593, 783])
+@pytest.mark.parametrize("seed", [190, 233, 373, 593, 776, 783])
 def test_seeds_that_once_broke_a_promise(seed):
     assert_promises_hold(range(seed, seed + 1))
 

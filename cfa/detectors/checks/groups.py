@@ -269,7 +269,7 @@ class IncidentGroups:
             was_announced = status and (status.has_paged or (status.returns and status.is_audible))
             if alert.kind == "outage" and alert.has_fired and alert.end_reason == RECOVERED and was_announced:
                 self.state.resolved[alert.service] = (group.incident.id, at)
-            else:
+            elif alert.has_fired:  # a blip that another's page has named leaves the flapping rule in force
                 self.state.resolved.pop(alert.service, None)
             return []
         if alert.kind != "outage" or (alert.end_reason not in (BLIP, LEARNED_LATE) and not alert.has_fired):
