@@ -8,6 +8,8 @@ between the starts of failed probes; the passing of time adds none. It also page
 **It resolves** once every target that failed has a confirmed recovery: a good result, and a second one from a probe
 that started ten seconds later. A check with limited retries needs only the first, and the time in which a retry would
 have failed. Without a good result nothing resolves. An outage that has not paged ends as a blip at its first one.
+A partial failure must also have been healthy for a minute or three of its spans, and an outage that came back
+(:mod:`cfa.incidents.flapping`) for ten minutes. Mutes and :mod:`~cfa.detectors.checks.groups` then decide who is told.
 """
 
 import msgspec
