@@ -21,10 +21,7 @@ END_MAY_BE_LOST = "fivenines was off during this run, so its end may have been l
 
 
 class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
-    """A failure, noticed ``at``. ``since`` is when the ping was due, or when the unfinished run started.
-
-    ``run_started_at`` is the start of the run that reported the failure, if that is known.
-    """
+    """A failure, noticed ``at``. ``since`` is when the ping was due, or when the unfinished run started."""
 
     reason: str
     at: float
@@ -32,11 +29,6 @@ class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
     exit_status: int | None = None
     output: str = ""
     note: str | None = None
-    run_started_at: float | None = None
-
-    def is_newer_than(self, started_at: float | None) -> bool:
-        """Return whether the run that failed is known to have started after this time."""
-        return self.run_started_at is not None and started_at is not None and started_at < self.run_started_at
 
 
 class Run(msgspec.Struct, kw_only=True):
@@ -53,13 +45,16 @@ class Runs(msgspec.Struct, kw_only=True):
     * ``open``: runs that have started, and have neither ended nor timed out.
     * ``hung``: runs that have timed out, and still count against the job.
     * ``logged``: the output of runs that are not open.
-    * ``ended_at``: when the latest runs ended.
+    * ``ended_at``: when the latest runs ended. ``started_at`` has their starts, since an end may be sent twice.
+    * ``failed_start``: the start of the newest run that has reported a failure.
     """
 
     open: dict[str, Run] = {}
     hung: dict[str, JobFailure] = {}
     logged: dict[str, str] = {}
     ended_at: dict[str, float] = {}
+    started_at: dict[str, float] = {}
+    failed_start: float = 0.0
 
     @property
     def oldest_start(self) -> float | None:
@@ -90,7 +85,15 @@ class Runs(msgspec.Struct, kw_only=True):
         if run_id != NO_ID:
             _remember(self.ended_at, run_id, at)
         started_at, output = (run.started_at, run.output) if run else (hung.since, hung.output) if hung else (None, "")
+        if started_at and run_id != NO_ID:
+            _remember(self.started_at, run_id, started_at)
+        if started_at and ping.kind == "fail":
+            self.failed_start = max(self.failed_start, started_at)
         return started_at, ping.output or logged or output
+
+    def precedes_failure(self, ping: Ping, started_at: float | None) -> bool:
+        """Return whether a run that has just ended is known to have started before one that failed."""
+        return (started_at or self.started_at.get(ping.run_id or NO_ID, self.failed_start)) < self.failed_start
 
     def _id_of(self, ping: Ping) -> str:
         """Return the id of a ping's run. Without one, it is the only run that the ping can be about."""
@@ -114,7 +117,7 @@ class Runs(msgspec.Struct, kw_only=True):
         for run in self.open.values():
             run.started_at = min(run.started_at, at)
         self.hung = {key: msgspec.structs.replace(hung, at=min(hung.at, at)) for key, hung in self.hung.items()}
-        self.ended_at = {}
+        self.ended_at, self.started_at, self.failed_start = {}, {}, min(self.failed_start, at)
 
 
 def _remember(latest: dict[str, T], run_id: str, value: T) -> None:

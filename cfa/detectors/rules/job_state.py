@@ -143,20 +143,11 @@ class Job:
         started_at, output = state.runs.end(ping, at)
         state.last_run_seconds = None if started_at is None else at - started_at
         if ping.kind == "fail":
-            self._fail(
-                JobFailure(
-                    reason=FAILED,
-                    at=at,
-                    since=at,
-                    exit_status=ping.exit_status,
-                    output=output,
-                    run_started_at=started_at,
-                )
-            )
-        elif state.failure and state.failure.is_newer_than(started_at):
+            self._fail(JobFailure(reason=FAILED, at=at, since=at, exit_status=ping.exit_status, output=output))
+        elif state.failure and state.runs.precedes_failure(ping, started_at):
             state.last_success_at = at
         else:
-            state.failure, state.last_success_at = None, at
+            state.failure, state.last_success_at, state.runs.failed_start = None, at, 0.0
             self._recover(at)
         if at < self.due_at and self._is_early_run(started_at or at):
             self._count_from(self.due_at)

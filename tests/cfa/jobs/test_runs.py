@@ -187,3 +187,20 @@ def test_the_open_run_of_a_release_is_kept(source, tmp_path):
     run(story, SECOND)
     story.wait(2 * HOUR)
     assert (story.pages(), "copying orders" in story.text(story.sent[0])) == ([12], True)
+
+
+@pytest.mark.parametrize("meanwhile", ["it succeeds", "it times out", "an even older run fails"])
+def test_nothing_lets_an_earlier_run_resolve_a_failure(meanwhile):
+    story, oldest = after_first_run(), FIRST.replace("1", "3")
+    for run_id in (oldest, FIRST, SECOND):
+        story.ping("start", run_id=run_id)
+        story.wait(60)
+    story.ping("fail", run_id=SECOND)
+    story.ping("fail" if meanwhile == "an even older run fails" else "success", run_id=oldest)
+    if meanwhile == "it succeeds":
+        story.ping(run_id=FIRST)
+    story.wait(HOUR if meanwhile == "it times out" else 1)
+    story.ping(run_id=FIRST)
+    assert "resolve" not in story.kinds()
+    run(story, None)
+    assert story.kinds()[-1] == "resolve"
