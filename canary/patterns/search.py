@@ -76,6 +76,10 @@ class _Helper:
             self._thread, partial(slow.timed, work) if slow else work
         )
 
+    def measure(self, pattern: AnyStr, text: AnyStr, slow: _SlowPattern) -> None:
+        """Queue a search that no probe waits for, to learn how long it takes."""
+        self._thread.submit(slow.timed, partial(self._exchange, pattern, text))
+
     def _exchange(self, pattern: AnyStr, text: AnyStr) -> Match[AnyStr] | None:
         process = self._running_process()
         assert process.stdin is not None
@@ -135,5 +139,7 @@ class BoundedSearch(NamedTuple):
                 return await _LONG_SEARCH.search(pattern, text, slow)
         except TimeoutError:
             if slow.needs(monotonic()) < seconds / 2:  # it has mostly waited for the searches of other checks
+                if not was_slow:  # or each of its probes might give up just before its turn
+                    _LONG_SEARCH.measure(pattern, text, slow)
                 raise PatternTooSlow(pattern, text, PATTERN_NOT_SEARCHED) from None
             raise PatternTooSlow(pattern, text) from None

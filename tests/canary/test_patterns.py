@@ -178,9 +178,7 @@ async def test_a_search_that_only_waited_for_others_is_no_failure(monkeypatch):
     with pytest.raises(PatternTooSlow, match="pattern_not_searched"):
         await BoundedSearch("it", monotonic())(ENDLESS, TEXT)
     release.set()
-    with pytest.raises(PatternTooSlow, match="pattern_too_slow"):
-        await BoundedSearch("it", monotonic() + 60)(ENDLESS, TEXT)
-    release.clear()
+    await asyncio.wrap_future(helper._thread.submit(release.clear))  # it is timed, though no probe gets a turn
     helper._thread.submit(release.wait)
     with pytest.raises(PatternTooSlow, match="pattern_too_slow"):
         await BoundedSearch("it", monotonic())(ENDLESS, TEXT)
