@@ -38,9 +38,10 @@ def find_running(path: Path | None) -> Running | None:
         running = msgspec.json.decode((state_dir / RUNNING).read_bytes(), type=Running)
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
         os.kill(running.pid, 0)
+        is_same_file = path.samefile(running.config_file)  # a link may have been swapped since the start
     except (OSError, ValueError, RuntimeError, msgspec.DecodeError):
         return None
-    return running if holder.pid == running.pid and running.config_file == str(path.resolve()) else None
+    return running if holder.pid == running.pid and is_same_file else None
 
 
 class _LockHolder(msgspec.Struct):

@@ -45,7 +45,7 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
 def _running(given: Config, resolved: Config) -> Running:
     cfa = resolved.cfa
     token_files = [str(file.absolute()) for file in (cfa.read_token_file, cfa.operator_token_file) if file]
-    file, url = Path(given.origin.tree.file).resolve(), f"http://{cfa.host}:{cfa.port}"
+    file, url = Path(given.origin.tree.file).absolute(), f"http://{cfa.host}:{cfa.port}"
     return Running(os.getpid(), str(file), url, token_files, str(resolved.state_dir.absolute()))
 
 

@@ -36,12 +36,15 @@ def test_a_running_up_is_found_by_its_file_and_only_while_it_runs(tmp_path, monk
     text = f"{line}\nservices: {{shop: 'http://127.0.0.1:1/'}}\ncfa: {{port: 4711}}\n"
     for name in ("fivenines.yaml", "other.yaml"):
         Path(name).write_text(text)
+    Path("fivenines.yaml").rename("first.yaml")
+    Path("fivenines.yaml").symlink_to("first.yaml")
     config = load(None)
     assert find_running(None) is None
     with lock_state_dir(config.state_dir, "http://console"):
         save(config.state_dir, config, resolve_monitoring(config, config.state_dir.resolve()))
         assert find_running(None).url == "http://127.0.0.1:4711"
         assert find_running(Path("other.yaml")) is None
+        Path("fivenines.yaml").unlink()  # as when a ConfigMap's link is swapped
         Path("fivenines.yaml").write_text(f"{text}half: [edited")
         assert find_running(tmp_path / "fivenines.yaml") is not None
     assert find_running(None) is None
