@@ -13,7 +13,7 @@ from time import monotonic
 from canary.probes.process import Code, FunctionProcess, Reply
 from canary.probes.python import ProbeContext
 
-MAX_PROCESSES = 16
+MAX_PROCESSES = 64
 """Beyond this number, checks that call the same function share processes, each of which takes about 10 MB."""
 IMPORT_WAIT_SECONDS = 5.0
 """A start or a reload waits this long for an import. After that, only the check's own probes do."""
