@@ -51,10 +51,13 @@ class Attendance(msgspec.Struct):
         """Return whether a host has reported recently."""
         return self.reported_at - self.hosts.get(host, 0.0) <= BLIND_SECONDS
 
+    def unbroken_seconds(self, location: str, since: float = 0.0) -> float:
+        """Return for how long after ``since`` a location had reported without a gap at its latest report."""
+        return self.locations.get(location, 0.0) - max(since, self.watched_since, self.resumed_at.get(location, 0.0))
+
     def is_caught_up(self, location: str) -> bool:
         """Return whether a location has reported for so long that no result can be left in its spool."""
-        since = max(self.watched_since, self.resumed_at.get(location, 0.0))
-        return self.locations.get(location, 0.0) - since >= RECONNECT_SECONDS
+        return self.unbroken_seconds(location) >= RECONNECT_SECONDS
 
     def is_reconnecting(self, at: float) -> bool:
         """Return whether a gap in the feed has just ended, so that overdue results may still be on their way."""

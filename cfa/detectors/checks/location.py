@@ -58,12 +58,11 @@ def _end_if_over(votes: ServiceVotes, alert: Alert, now: float) -> bool:
     ]
     alert.is_failing = not all(host.is_up for host, _ in hosts)
     up_since = max((host.up_since for host, _ in hosts), default=now)
-    is_caught_up = votes.environment.attendance.is_caught_up(alert.location)
     if not hosts:
         alert.close(NO_LONGER_WATCHED, now)
     elif not alert.has_fired:
         if not alert.is_failing or any(target.is_down for target in targets.values()):
             alert.end(Signal.UP, up_since, RECOVERED)
-    elif all(host.is_confirmed_up(timing, now, is_caught_up=is_caught_up) for host, timing in hosts):
+    elif all(host.is_confirmed_up(timing, now, alert.location, votes.environment.attendance) for host, timing in hosts):
         alert.end(Signal.RECOVERED, up_since, RECOVERED)
     return alert.ended_at is not None

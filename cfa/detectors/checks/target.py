@@ -12,7 +12,7 @@ from math import floor
 
 import msgspec
 
-from cfa.detectors.checks.attendance import Attendance
+from cfa.detectors.checks.attendance import RECONNECT_SECONDS, Attendance
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.series import CutOff
 
@@ -82,18 +82,18 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         """Return whether the vote is recent enough. A location that cannot probe must not outvote one that fails."""
         return at - self.last_at <= (timing.unknown_seconds if self.is_down else timing.overdue_seconds)
 
-    def is_confirmed_up(self, timing: Timing, at: float, *, is_caught_up: bool) -> bool:
+    def is_confirmed_up(self, timing: Timing, at: float, location: str, attendance: Attendance) -> bool:
         """Return whether a second good result, from a probe that started ten seconds later, has followed the first.
 
         The canary reports it only after the probes between the two have ended. With limited retries one good result is
-        enough, once the retry that may have followed it would have timed out, and cannot be waiting in a spool.
+        enough, once the location has reported for as long as a retry, and its repeat after a restart, take to time out.
         """
         if not (self.is_up and self.holds(timing, at)):
             return False
         if not self.failed_at or self.good_at - self.up_since >= RECOVERY_SECONDS:
             return True
-        retry_ended_at = self.up_since + RECOVERY_SECONDS + timing.timeout_seconds + GRACE_SECONDS
-        return timing.has_limited_retries and is_caught_up and at >= retry_ended_at
+        wait = max(RECONNECT_SECONDS, RECOVERY_SECONDS + 2 * timing.timeout_seconds + GRACE_SECONDS)
+        return timing.has_limited_retries and attendance.unbroken_seconds(location, self.up_since) >= wait
 
     def member(self, host: str, at: float, timing: Timing) -> "Vote":
         """Return a host's own results, to record one of this time in them. Hosts that have gone are forgotten."""
@@ -210,9 +210,7 @@ class Target(msgspec.Struct, array_like=True):
             recovered = [vote.up_since for vote in up.values() if vote.failed_at >= self.down_from]
             self.is_down, self.up_since = False, max(enough_since, min(recovered, default=0.0))
             confirmed = [
-                vote
-                for location, vote in up.items()
-                if vote.is_confirmed_up(timing, at, is_caught_up=attendance.is_caught_up(location))
+                vote for location, vote in up.items() if vote.is_confirmed_up(timing, at, location, attendance)
             ]
             self.is_confirmed_up = len(confirmed) >= needed_up and self._can_end_outage(confirmed)
 

@@ -92,8 +92,8 @@ def test_a_gap_in_the_whole_feed_takes_no_vote_away_and_gives_none_back():
         ({}, {29: False}, None),
         ({}, {30: False}, 30),
         ({}, {25: True, 30: False}, None),
-        ({"method": "POST"}, {}, 43),
-        ({"retries": 0}, {}, 43),
+        ({"method": "POST"}, {}, 53),
+        ({"retries": 0}, {}, 53),
         ({"method": "POST"}, {30: False}, 30),
     ],
 )
@@ -182,3 +182,11 @@ def test_each_kind_of_alert_goes_on_from_a_snapshot_of_version_12():
     story.run(12)
     assert {each.id for each in story.evaluator.incidents()} >= before.keys()
     assert [each.reason for each in story.evaluator.incidents() if each.state == "open"] == ["chronic_failures"]
+
+
+def test_one_good_result_resolves_nothing_if_its_canary_dies_before_the_retry_has_ended():
+    story = Story({"shop": HOURLY | {"within": "10s", "method": "POST"}}, locations=("az1", "az2"))
+    play(story, 45, failures("az1", 0, 1, 4) | {(20, "az1"): False})
+    story.locations = ("az2",)
+    story.run(120, lambda _: None)
+    assert [sent.notify for sent in story.sent if sent.incident.affected] == ["trigger"]
