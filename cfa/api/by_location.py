@@ -15,8 +15,8 @@ from aiohttp import web
 from cfa.api.ledger_points import read_points
 from cfa.api.parameters import parse_choice
 from cfa.api.service_routes import ServicesApi
-from cfa.api.services.history import step_starts
 from cfa.engine.engine import Engine
+from cfa.services.history import step_starts
 from cfa.statistics.by_location import figures_by_location
 from cfa.statistics.windows import Counts
 from fivenines_core.io.responses import json_response

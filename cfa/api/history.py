@@ -18,8 +18,8 @@ from aiohttp import web
 from cfa.api.ledger_points import read_points
 from cfa.api.parameters import parse_choice, parse_time
 from cfa.api.service_routes import ServicesApi
-from cfa.api.services import history
 from cfa.engine.engine import Engine
+from cfa.services import history
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point

@@ -7,10 +7,10 @@ from typing import Any
 
 import msgspec
 
-from cfa.api.services.history import ledger_starts
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
+from cfa.services.history import ledger_starts
 from fivenines_core.wire.service_points import Point
 
 LEDGER_TIMEOUT_SECONDS = 30.0

@@ -26,7 +26,6 @@ from cfa.api.operators import OperatorApi
 from cfa.api.parameters import parse_timestamp
 from cfa.api.pings import PingApi
 from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
-from cfa.api.services.metrics import service_metrics
 from cfa.api.status_page import StatusPageApi
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
@@ -34,6 +33,7 @@ from cfa.engine.state.database import StateStore
 from cfa.engine.views import filter_by_kind
 from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
+from cfa.services.metrics import service_metrics
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets

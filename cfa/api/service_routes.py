@@ -1,6 +1,6 @@
 """HTTP endpoints that list services, show one service, and search incidents (shell).
 
-The data comes from a cached :class:`cfa.api.services.board.ServiceBoard`. See ``docs/reference/api.md``.
+The data comes from a cached :class:`cfa.services.board.ServiceBoard`. See ``docs/reference/api.md``.
 """
 
 import time
@@ -11,16 +11,16 @@ from typing import Any
 from aiohttp import web
 
 from cfa.api.parameters import parse_choice, parse_page, parse_time
-from cfa.api.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
-from cfa.api.services.board import STATES, ServiceBoard, worst_first
-from cfa.api.services.catalogue import ServiceCatalogue
-from cfa.api.services.detail import service_detail
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.search import matches_search
 from cfa.messages.view import incident_view
+from cfa.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
+from cfa.services.board import STATES, ServiceBoard, worst_first
+from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.detail import service_detail
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25

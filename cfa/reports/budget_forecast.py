@@ -2,9 +2,9 @@
 
 import numpy as np
 
-from cfa.api.services.budget import full_budget_remaining
 from cfa.reports.trend_counts import DAY_SECONDS
 from cfa.reports.trend_model import BudgetForecast
+from cfa.services.budget import full_budget_remaining
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.wire.totals import Ints
 

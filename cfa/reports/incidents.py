@@ -5,11 +5,11 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import Self
 
-from cfa.api.services.blips import is_blip
-from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.detectors.checks.alert import RECOVERY_REASONS
 from cfa.incidents.incident import Episode, Incident, outages_in
 from cfa.messages.titles import title_of
+from cfa.services.blips import is_blip
+from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 import numpy as np
 
-from cfa.api.services.budget import full_budget_remaining
 from cfa.config.slow import SlowObjective
 from cfa.reports.aggregate import IntervalAggregator, ScopeKey
 from cfa.reports.counting import bad_outcomes, is_counted
@@ -20,6 +19,7 @@ from cfa.reports.sla import verdict_from_counts
 from cfa.reports.strip import merge_runs
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
+from cfa.services.budget import full_budget_remaining
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import OUTCOMES

@@ -6,13 +6,13 @@ from collections.abc import Collection, Iterable, Sequence
 
 import numpy as np
 
-from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.reports.budget_forecast import forecast_budget
 from cfa.reports.incidents import Outage, ReportedIncident
 from cfa.reports.summary import ObjectiveOf
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import WEEKDAYS, FailingHour, ServiceTrend, Trends, WeekTrend
 from cfa.reports.trend_outages import OutageTrends
+from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory, MonitoredService
 
 MIN_RECURRING_WEEKS = 3

@@ -1,10 +1,10 @@
 """A story of checks that also keeps what the alarm engine stores, and gives the status page's summary of it."""
 
 from cfa.api.public.summary import SummaryBuilder, may_be_listed
-from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
+from cfa.services.catalogue import ServiceCatalogue
 from tests.cfa.checks.story import Story
 from tests.cfa.world import START
 

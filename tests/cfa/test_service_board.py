@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 
 from cfa.api.metrics import render_in_chunks
-from cfa.api.services.board import ServiceBoard
-from cfa.api.services.catalogue import ServiceCatalogue
-from cfa.api.services.detail import service_detail
-from cfa.api.services.metrics import service_metrics
 from cfa.config import CfaConfig, Objectives
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.silence import Mute, MuteKind
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.detail import service_detail
+from cfa.services.metrics import service_metrics
 from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading

@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from cfa.api.metrics import render_in_chunks
-from cfa.api.services.blips import blips_view, is_blip
-from cfa.api.services.history import incident_spans
-from cfa.api.services.metrics import service_metrics
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.silence import Mute
+from cfa.services.blips import blips_view, is_blip
+from cfa.services.history import incident_spans
+from cfa.services.metrics import service_metrics
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.observation import Level, Vantage
 from tests.cfa.services import feed

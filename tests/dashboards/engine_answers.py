@@ -1,12 +1,12 @@
 """The alarm engine's responses for a real evaluator, in the form that the fake alarm engine serves."""
 
-from cfa.api.services import history
-from cfa.api.services.blips import blips_view, is_blip
-from cfa.api.services.board import ServiceBoard
-from cfa.api.services.catalogue import ServiceCatalogue
-from cfa.api.services.detail import service_detail
 from cfa.engine.evaluator import Evaluator
 from cfa.messages.view import incident_view
+from cfa.services import history
+from cfa.services.blips import blips_view, is_blip
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.detail import service_detail
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.service_points import Point
 from tests.dashboards import sample_locations, samples

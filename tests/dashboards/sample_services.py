@@ -5,7 +5,7 @@ import random
 from collections import Counter
 from typing import Any
 
-from cfa.api.services.history import step_starts, steps_between
+from cfa.services.history import step_starts, steps_between
 from tests.dashboards import samples
 
 INCIDENT_ID = "i-service-shop-zone-az1"

@@ -7,11 +7,11 @@ import aiohttp
 import pytest
 from msgspec import convert
 
-from cfa.api.services.history import steps_between
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.messages.compose import compose
 from cfa.messages.view import incident_view
+from cfa.services.history import steps_between
 from dashboards.console import incident, incident_page
 from dashboards.console.payloads.incidents import Incident
 from fivenines_core.model.formatting import budget_percent, duration, local_time

@@ -10,13 +10,13 @@ from zoneinfo import ZoneInfo
 from cfa.api.public.days import CountsByDay, calendar_until, service_days
 from cfa.api.public.entries import incident_entry, maintenance_entry, moment
 from cfa.api.public.impact import Impact, affects_customers, impact_of, is_pause, pauses_in
-from cfa.api.services.board import ServiceBoard
-from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog, Window
 from cfa.incidents.silence import Mute, matches
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.service_points import MAX_SERVICES
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from prometheus_client.core import Metric
 
-from cfa.api.services.board import STATES, ServiceBoard, windows_view
+from cfa.services.board import STATES, ServiceBoard, windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
 
 _FIELDS = {

@@ -5,7 +5,7 @@ any, and otherwise from the request counters of servers or customers. The state 
 their detector (:mod:`cfa.detectors.checks`).
 
 There may be thousands of services, so the work is done on NumPy arrays. A service's ``number`` is its index in them, as
-assigned by :class:`cfa.api.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed
+assigned by :class:`cfa.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed
 together as one service, the "store".
 
 The API reports two error budgets. The *full* budget is the number of failed probes that the objective allows in 30 days
@@ -22,8 +22,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.api.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
-from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.config.policy import BLIND_SECONDS, WINDOWS
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.table_index import VANTAGES
@@ -31,6 +29,8 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.silence import patterns_in
 from cfa.messages.titles import title_of
+from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
+from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.model.inventory import BUDGET_SECONDS

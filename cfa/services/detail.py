@@ -11,10 +11,10 @@ from typing import Any
 
 import numpy as np
 
-from cfa.api.services.board import ServiceBoard, subject_counts, windows_view
-from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
+from cfa.services.board import ServiceBoard, subject_counts, windows_view
+from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.objective import cell_verdict

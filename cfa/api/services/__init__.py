@@ -1,1 +1,0 @@
-"""Per-service summaries for the API: each service's state, availability, error budget and history."""

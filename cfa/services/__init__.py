@@ -1,0 +1,1 @@
+"""The figures of each service: its state, uptime, error budget and history."""
