@@ -53,6 +53,7 @@ from cfa.feeds.port import Feed
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.notification import LOG
 from cfa.reports.weekly import WeeklyReports
+from cfa.services.live import LiveUptime
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.data_folder import data_folder
 from fivenines_core.io.disk_watch import watch_disk
@@ -69,16 +70,21 @@ async def open_feed(config: CfaConfig, store: StateStore, stack: AsyncExitStack)
     If the database was written from a merged feed, its cursors refer to the merged order. It then keeps using a merged
     feed, even if only one collector is left.
     """
-    tls = _collector_tls(config, config.feed_urls)
-    clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in config.feed_urls}
-    for client in clients.values():
-        stack.push_async_callback(client.close)
+    clients = _connect(config, config.feed_urls, stack)
     merge_order = await store.run(store.merge_order)
     if len(config.feed_urls) == 1 and not merge_order:
         return clients[config.feed_urls[0]]
     merged = MergedFeed(clients, merge_order)
     stack.push_async_callback(merged.close)
     return merged
+
+
+def _connect(config: CfaConfig, urls: Sequence[str], stack: AsyncExitStack) -> dict[str, CollectorClient]:
+    tls = _collector_tls(config, urls)
+    clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in dict.fromkeys(urls)}
+    for client in clients.values():
+        stack.push_async_callback(client.close)
+    return clients
 
 
 def _collector_tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | None:
@@ -92,11 +98,7 @@ def look_after_engine(
     """Return the background tasks that announce the troubles of fivenines itself, and rebuild lost statistics."""
     config, faults = engine.config, FaultReporter(TROUBLES)
     engine.evaluator.faults.handler = faults.record
-    urls = dict.fromkeys((*config.feed_urls, *config.ledger_urls))
-    tls = _collector_tls(config, urls)
-    clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in urls}
-    for client in clients.values():
-        stack.push_async_callback(client.close)
+    clients = _connect(config, (*config.feed_urls, *config.ledger_urls), stack)
     return {
         "disk": partial(watch_disk, config.data_dir, "alarm engine"),
         "faults": faults.run,
@@ -186,8 +188,7 @@ async def build(
         outbox = Outbox(
             store, clients, paces=build_pacers(config), permit=permit, supervise=background.supervise, **clocks
         )
-        committer = engine.committer
-        committer.wake = outbox.wake
+        committer, engine.committer.wake = engine.committer, outbox.wake
         monitor = DeliveryMonitor(config, store, outbox, committer, clock=ports.clock)
         heartbeat = _build_heartbeat(config, engine, lambda: store.is_in_memory and outbox.names == (LOG,))
         drills = FireDrillRunner(config.fire_drill, config.region, store, committer, clock=ports.clock)
@@ -200,11 +201,12 @@ async def build(
             delivery = {**monitor.view, **liveness, "fire_drill": drills.view()}
             return {"delivery": delivery, "tasks": background.view()}
 
-        api = Api(engine, store, metrics, registry, internal_status=internal_status)
+        uptime = _open_uptime(engine, store, stack)
+        api = Api(engine, store, metrics, registry, internal_status=internal_status, uptime=uptime)
         mitigator = _build_mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
         app = _build_application(config, engine, api, mitigator)
         drills.add_routes(app.router)
-        ReportsApi(config, store, ports.clock).add_routes(app.router)
+        ReportsApi(config, store, uptime, ports.clock).add_routes(app.router)
         if pair is not None:
             _wire_pair(pair, engine, app, registry)
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run, "mitigator": mitigator.run}
@@ -217,6 +219,12 @@ async def build(
             stack.push_async_callback(heartbeat.close)
             jobs["heartbeat"] = heartbeat.run
         yield AlarmEngine(engine, api, app, mitigator, background, jobs)
+
+
+def _open_uptime(engine: Engine, store: StateStore, stack: AsyncExitStack) -> LiveUptime:
+    uptime = LiveUptime(engine, store, list(_connect(engine.config, engine.config.ledger_urls, stack).values()))
+    stack.push_async_callback(uptime.close)
+    return uptime
 
 
 async def _wire_counters(

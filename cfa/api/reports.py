@@ -16,6 +16,7 @@ from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.period import Period
 from cfa.reports.schedule import next_due_at
 from cfa.reports.stored_incidents import load_incidents
+from cfa.services.live import LiveUptime
 from fivenines_core.io.responses import json_response
 
 MAX_LISTINGS = 2
@@ -24,8 +25,8 @@ MAX_LISTINGS = 2
 class ReportsApi:
     """Handlers for the report routes. The application's middleware has already checked access."""
 
-    def __init__(self, config: CfaConfig, store: StateStore, clock: Callable[[], float]) -> None:
-        self._config, self._store, self._clock = config, store, clock
+    def __init__(self, config: CfaConfig, store: StateStore, uptime: LiveUptime, clock: Callable[[], float]) -> None:
+        self._config, self._store, self._uptime, self._clock = config, store, uptime, clock
         self._computing = asyncio.Lock()
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
 
@@ -33,6 +34,7 @@ class ReportsApi:
         """Add the report routes to ``router``."""
         router.add_get("/v1/report", self._compute_report)
         router.add_get("/v1/report/incidents", self._list_incidents)
+        router.add_get("/v1/report/outages", self._get_record)
         router.add_get("/v1/reports", self._list_reports)
         router.add_get("/v1/reports/{period}/{file}", self._get_file)
 
@@ -61,6 +63,11 @@ class ReportsApi:
             raise web.HTTPServiceUnavailable(text="the incidents are being read; try again in a moment")
         async with self._listing:
             return json_response({"incidents": await load_incidents(self._store, self._config.inventory, since, until)})
+
+    async def _get_record(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/report/outages?since=``: the outages, watched time and planned work behind every uptime."""
+        async with self._listing:
+            return json_response(await self._uptime.record(parse_timestamp(request, "since", 0.0)))
 
     async def _list_reports(self, _: web.Request) -> web.Response:
         schedule, reports = self._config.report, await asyncio.to_thread(list_editions, self._config.reports_dir)

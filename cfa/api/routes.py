@@ -33,6 +33,7 @@ from cfa.engine.state.database import StateStore
 from cfa.engine.views import filter_by_kind
 from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
+from cfa.services.live import LiveUptime
 from cfa.services.metrics import service_metrics
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
@@ -64,6 +65,7 @@ class Api:
         registry: CollectorRegistry,
         *,
         internal_status: Callable[[], dict[str, Any]] = dict,
+        uptime: LiveUptime | None = None,
     ) -> None:
         """Create the API. ``internal_status`` returns the status sections on delivery and background tasks."""
         self._engine = engine
@@ -75,7 +77,7 @@ class Api:
         self._in_flight = 0
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
-        self.services = ServicesApi(engine, store, self._health)
+        self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._health)
         self.gate = GateApi(engine, self.services.catalogue.store)
         self._by_location: ByLocationApi | None = None
         self._access = build_access(engine.config)
@@ -248,7 +250,7 @@ class Api:
         figures = await self._by_location.figures() if self._by_location else None
         body += await render_in_chunks(
             matrix_metrics(status["matrix"]),
-            service_metrics(self.services.board(), blips),
+            service_metrics(await self.services.board(), blips),
             location_metrics(self._engine.evaluator.locations(self._engine.now()), figures),
         )
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})

@@ -21,6 +21,7 @@ from cfa.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
 from cfa.services.board import STATES, ServiceBoard, worst_first
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
+from cfa.services.live import LiveUptime
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25
@@ -34,8 +35,10 @@ SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "blips", "until", "li
 class ServicesApi:
     """Handlers for ``/v1/services`` and incident search. ``health`` returns the engine's own health fields."""
 
-    def __init__(self, engine: Engine, store: StateStore, health: Callable[[], dict[str, Any]]) -> None:
-        self._engine, self._store, self._health = engine, store, health
+    def __init__(
+        self, engine: Engine, store: StateStore, uptime: LiveUptime, health: Callable[[], dict[str, Any]]
+    ) -> None:
+        self._engine, self._store, self.uptime, self._health = engine, store, uptime, health
         self.catalogue = ServiceCatalogue(engine.config.listed_services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
         self._stored_blips: tuple[float, dict[str, Incident]] | None = None
@@ -45,17 +48,17 @@ class ServicesApi:
         router.add_get("/v1/services", self._list_services)
         router.add_get("/v1/services/{name}", self._get_service)
 
-    def board(self) -> ServiceBoard:
+    async def board(self) -> ServiceBoard:
         """Return the cached state of all services, rebuilding it when it is stale or an operator has acted."""
+        await self.uptime.refresh()
         evaluator, cached = self._engine.evaluator, self._cached
         if (
             cached is None
             or time.monotonic() - cached[0] > BOARD_CACHE_SECONDS
             or cached[1] != evaluator.triage.applied
         ):
-            board = ServiceBoard(
-                evaluator, self.catalogue, self._live_incidents().values(), max(self._engine.now(), evaluator.at)
-            )
+            book = self.uptime.book()
+            board = ServiceBoard(evaluator, self.catalogue, self._live_incidents().values(), book.at, book)
             cached = self._cached = (time.monotonic(), evaluator.triage.applied, board)
         return cached[2]
 
@@ -70,7 +73,7 @@ class ServicesApi:
         incidents = worst_first(
             incident for incident in (stored | self._live_incidents()).values() if incident.state == "open"
         )
-        board, names = self.board(), set(request.query.getall("service", ())) - {""}
+        board, names = await self.board(), set(request.query.getall("service", ())) - {""}
         matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
         return json_response(
             {
@@ -101,7 +104,7 @@ class ServicesApi:
         }
 
     async def _get_service(self, request: web.Request) -> web.Response:
-        board, name = self.board(), request.match_info["name"]
+        board, name = await self.board(), request.match_info["name"]
         if not (matches := board.find(names={name})):
             suggestions = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))

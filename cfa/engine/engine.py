@@ -26,6 +26,7 @@ from cfa.config import CfaConfig
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
+from cfa.detectors.checks.record import MEMORY_SECONDS
 from cfa.detectors.rules.job_state import JobState
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue, ActionResult
@@ -160,6 +161,7 @@ class Engine:
         engine.evaluator.jobs.load_newer(await store.run(store.job_states, config.jobs))
         engine._committed_cursor = await store.run(store.committed_cursor)
         engine._committed_at = await store.run(store.meta, "received_at")
+        engine.evaluator.checks.recorder.load(await store.run(store.outages, engine._received_at - MEMORY_SECONDS))
         engine._is_restored = bool(await store.run(store.meta, "restore_unseen"))
         if engine._merged_feed is not None:
             engine._merged_feed.on_missed_entries = engine.missed_entries.set
@@ -428,6 +430,7 @@ class Engine:
             runs=runs,
             forget_runs_after=forget_after,
             actions=self._actions.pop_uncommitted(),
+            outages=self.evaluator.checks.recorder.take_unsaved(),
         )
 
     def _take_snapshot(self) -> Snapshot | None:
@@ -444,6 +447,7 @@ class Engine:
     async def _restore_lost_rows(self) -> None:
         """After the database was repaired, store again what the evaluator knows."""
         self._repairs = self._store.repairs
+        self.evaluator.checks.recorder.record_loss()
         incidents = tuple((incident.opened_at, incident) for incident in self.evaluator.incidents())
         jobs = {name: job.state for name, job in self.evaluator.jobs.jobs.items()}
         await self.committer.commit([], lambda: replace(self._build_commit(True), incidents=incidents, jobs=jobs))

@@ -115,7 +115,9 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     ring_buffers = {name: state.pop(name) for name in ("windows", "matrix")}
     shifted = shift_timestamps(state, seconds)
     shifted["jobs"]["jobs"] = state["jobs"]["jobs"]  # schedules follow the calendar
+    shifted["checks"]["watched"] = state["checks"]["watched"]  # the past stays where the ledger has it
     _load_state(evaluator, shifted | ring_buffers)
+    evaluator.checks.recorder.watched.keep(0.0, evaluator.feed_at)
     for detector in evaluator.counter_detectors:
         detector.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
     evaluator.statistics.windows.set_back(seconds)
@@ -158,7 +160,8 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
         "hosts": hosts,
         "locations": {state["zones"][host]: at for host, at in hosts.items()},
     }
-    return {**checks, "monitors": monitors, "attendance": attendance}
+    watched = {"estimated_until": attendance["reported_at"]}
+    return {**checks, "monitors": monitors, "attendance": attendance, "watched": watched}
 
 
 def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:

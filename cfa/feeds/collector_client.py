@@ -14,6 +14,7 @@ import msgspec
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
+from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind
@@ -76,6 +77,11 @@ class CollectorClient:
         return await self.fetch(
             "/v1/unobserved", query, LEDGER_TIMEOUT_SECONDS, msgspec.json.Decoder(list[UnobservedRow]).decode
         )
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Fetch the exclusions, undone ones included; raise :class:`FeedUnavailable`."""
+        body = await self._get("/v1/exclusions", {}, LEDGER_TIMEOUT_SECONDS)
+        return _decode_body("/v1/exclusions", msgspec.json.Decoder(list[LedgerExclusion]).decode, body)
 
     async def troubles(self) -> list[Trouble]:
         """Fetch the collector's reports on its own troubles; raise :class:`FeedUnavailable`."""

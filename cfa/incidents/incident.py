@@ -195,6 +195,8 @@ class AffectedService:
     ``down_since`` is when all probes of a check began to fail: 0 if only some fail, and None in older records.
     ``returns`` is set if this failure came back under the flapping rule, and ``end_reason`` once it has ended.
     ``failures`` and ``attempts`` count its own probes. Triage adds ``acknowledged_by``.
+    ``recovered_at`` is set while it works again, but stays ``failing`` to absorb flapping. ``downtime_seconds`` is that
+    of its latest failure, planned work included; it is None for a location's ticket, and in older records.
     """
 
     service: str
@@ -220,6 +222,8 @@ class AffectedService:
     end_reason: str = ""
     failures: int = 0
     attempts: int = 0
+    recovered_at: float | None = None
+    downtime_seconds: float | None = None
     acknowledged_by: str | None = None
 
     @property

@@ -58,8 +58,8 @@ class Mute:
 
     ``scope`` maps scope keys to shell patterns (``*``, ``?``); an empty scope matches everything. The value of
     ``service`` may list several patterns, separated by commas. ``operations`` limits the mute to incidents that affect
-    only these operations (``read``, ``write``). ``severity`` is the highest severity muted. A maintenance window can
-    also leave its period out of the availability numbers; ``exclusion`` is the number of that record in the collector.
+    only these operations (``read``, ``write``). ``severity`` is the highest severity muted. With ``exclude``, a window's
+    downtime does not count. ``exclusion`` is the number of the collector's record that also sets its probes aside.
     With ``repeat``, the start and end describe the first window, which recurs at the same local time in ``time_zone``
     until the mute is ended. ``comment`` is private, and the status page shows a window's ``public_message``.
     """
@@ -73,6 +73,7 @@ class Mute:
     ends_at: float
     author: str
     comment: str = ""
+    exclude: bool = False
     exclusion: int | None = None
     expired_at: float | None = None
     expired_by: str | None = None

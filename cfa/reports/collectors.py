@@ -5,8 +5,8 @@ from collections.abc import AsyncIterator
 
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
-from cfa.reports.compute import CombinedLedgers
 from cfa.reports.files import REPORT_TIMEOUT_SECONDS
+from cfa.services.ledgers import CombinedLedgers
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.wire.totals import Totals
 

@@ -9,8 +9,6 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
-from itertools import pairwise
-from typing import Protocol
 
 import numpy as np
 from msgspec import structs
@@ -25,55 +23,21 @@ from cfa.reports.period import Period
 from cfa.reports.summary import ReportBins
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
+from cfa.services.ledgers import LedgerSource
+from cfa.services.reading import chunk_seconds, split
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import KINDS, TotalKey, Totals, merge_totals
+from fivenines_core.wire.totals import TotalKey, Totals
 
 DAY_SECONDS = 86400
-CHUNK_BYTES = 10_000_000
-"""The size of the sums that one read should return. They are copied a few times, here and in the collector."""
 READ_AHEAD = 1
 """The days that are being read while one is summed."""
-
-
-class ReportSource(Protocol):
-    """A source of ledger counts: one collector, several collectors, or a folder of history files."""
-
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """Return the sums of the intervals that begin in ``[start, end)``.
-
-        ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. Raises ``FeedUnavailable``.
-        """
-        ...
-
-    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """Return the planned probes in ``[start, end)`` that were not made. Raises ``FeedUnavailable``."""
-        ...
-
-
-class CombinedLedgers:
-    """Several ledgers read as one, by adding their sums. If any ledger does not respond, the read fails."""
-
-    def __init__(self, sources: Sequence[ReportSource]) -> None:
-        self._sources = tuple(sources)
-
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """Return the sums of all ledgers, added together."""
-        per_ledger = await asyncio.gather(*(source.totals(kind, start, end) for source in self._sources))
-        return await asyncio.to_thread(merge_totals, per_ledger)
-
-    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """Return the unobserved probes of all ledgers."""
-        per_ledger = await asyncio.gather(*(source.unobserved(start, end) for source in self._sources))
-        return [row for rows in per_ledger for row in rows]
 
 
 async def compute_report(
     config: CfaConfig,
     period: Period,
-    ledger: ReportSource,
+    ledger: LedgerSource,
     incidents: Sequence[ReportedIncident] | None,
     now: float,
     *,
@@ -87,8 +51,7 @@ async def compute_report(
     """
     aggregator, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
     bins = ReportBins(period, aggregator.starts.stop)
-    chunk_seconds = _chunk_seconds(config.inventory, "locations")
-    for start, end in _split(period.start, aggregator.starts.stop, chunk_seconds):
+    for start, end in split(period.start, aggregator.starts.stop, chunk_seconds(config.inventory, "locations")):
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
         aggregator.add_totals(cells, tables)
         aggregator.add_unobserved(await ledger.unobserved(start, end))
@@ -105,7 +68,7 @@ async def compute_report(
     return report if counters is None or counters.version.all() else replace(report, provisional=True)
 
 
-async def _read_latency_and_locations(ledger: ReportSource, bins: ReportBins, start: int, end: int) -> Totals:
+async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, start: int, end: int) -> Totals:
     """Add the services' sums by location to ``bins``, and return the latency histograms, which are part of those sums."""
     if bins.has_services:
         try:
@@ -132,18 +95,18 @@ def incidents_needed_from(period: Period, now: float) -> int:
     return TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone).since
 
 
-async def _read_earlier_weeks(ledger: ReportSource, bins: ReportBins, inventory: Inventory) -> None:
+async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:
     """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
     kind = "tables" if bins.has_services else "cells"
-    async for totals in read_days(ledger, kind, bins.trends.since, bins.period.start, _chunk_seconds(inventory, kind)):
+    async for totals in read_days(ledger, kind, bins.trends.since, bins.period.start, chunk_seconds(inventory, kind)):
         bins.add_earlier(totals)
 
 
 async def read_days(
-    ledger: ReportSource, kind: str, start: int, end: int, chunk_seconds: int = DAY_SECONDS
+    ledger: LedgerSource, kind: str, start: int, end: int, seconds: int = DAY_SECONDS
 ) -> AsyncIterator[Totals]:
     """Yield the ledger's sums of ``[start, end)``, one UTC day or one part of it at a time."""
-    days, reads = _split(start, end, chunk_seconds), deque[asyncio.Task[Totals]]()
+    days, reads = split(start, end, seconds), deque[asyncio.Task[Totals]]()
     try:
         for number in range(len(days)):
             for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
@@ -153,17 +116,3 @@ async def read_days(
         for read in reads:
             read.cancel()
         await asyncio.gather(*reads, return_exceptions=True)
-
-
-def _chunk_seconds(inventory: Inventory, kind: str) -> int:
-    """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
-    checks = [check for service in inventory.services.values() for check in service.checks.values()]
-    keys = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
-    hour_bytes = keys * (3600 // INTERVAL_SECONDS) * (3 + len(KINDS[kind])) * 8
-    return 3600 * next((hours for hours in (24, 12, 8, 6, 4, 3, 2) if hours * hour_bytes <= CHUNK_BYTES), 1)
-
-
-def _split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
-    """Split ``[start, end)`` at the multiples of ``seconds``. These include midnight UTC, where history files end."""
-    edges = range(start - start % seconds + seconds, end, seconds)
-    return list(pairwise((start, *edges, end))) if start < end else []

@@ -15,6 +15,7 @@ from cfa.reports.model import Report
 from cfa.reports.page import render
 from cfa.reports.period import Period
 from cfa.reports.sheets import write_csv, write_parquet, write_xlsx
+from cfa.services.book import UptimeRecord
 
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
@@ -41,6 +42,11 @@ async def fetch_incidents(cfa_url: str, start: float, end: float, headers: dict[
     """Fetch ``GET /v1/report/incidents``. Raises :class:`ReportUnavailable`."""
     query = {"since": f"{start:.0f}", "until": f"{end:.0f}"}
     return (await _fetch(cfa_url, "/v1/report/incidents", query, headers, _IncidentList)).incidents
+
+
+async def fetch_record(cfa_url: str, since: float, headers: dict[str, str]) -> UptimeRecord:
+    """Fetch ``GET /v1/report/outages``. Raises :class:`ReportUnavailable`."""
+    return await _fetch(cfa_url, "/v1/report/outages", {"since": f"{since:.0f}"}, headers, UptimeRecord)
 
 
 async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[str, str] | None, kind: type[T]) -> T:

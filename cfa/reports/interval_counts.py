@@ -6,7 +6,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.reports.sla import ERRORS, PROCESSED
+from cfa.reports.sla import ERRORS
+from cfa.services.counting import PROCESSED
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Outcome
 from fivenines_core.wire.totals import Ints

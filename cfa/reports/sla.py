@@ -15,6 +15,7 @@ from typing import Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.services.counting import PROCESSED
 from cfa.statistics.beta import beta_cdf
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -24,10 +25,6 @@ from fivenines_core.wire.totals import Ints
 Verdict = Literal["ok", "breach", "not_enough_evidence", "unobserved"]
 Agreement = Literal["standard", "global"]
 
-PROCESSED: frozenset[Outcome] = frozenset(
-    {Outcome.SUCCESS, Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER, Outcome.THROTTLED, Outcome.CUSTOMER_FAULT}
-)
-"""Outcomes in which the service responded. Throttles and customer errors are HTTP 400: requests, but not errors."""
 ERRORS: frozenset[Outcome] = frozenset({Outcome.SERVER_FAULT})
 """HTTP 500 and 503. A timeout or a DNS failure has no status, so it is neither processed nor an error."""
 

@@ -11,7 +11,6 @@ import numpy as np
 
 from cfa.config.slow import SlowObjective
 from cfa.reports.aggregate import IntervalAggregator, ScopeKey
-from cfa.reports.counting import bad_outcomes, is_counted
 from cfa.reports.locations import LocationSums
 from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
 from cfa.reports.period import Period
@@ -20,6 +19,7 @@ from cfa.reports.strip import merge_runs
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
 from cfa.services.budget import full_budget_remaining
+from cfa.services.counting import bad_outcomes, is_counted
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import OUTCOMES

@@ -8,9 +8,9 @@ from typing import Self
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.reports.counting import good_and_bad, is_counted
 from cfa.reports.model import source_name, source_rank
 from cfa.reports.period import Period
+from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.subject import is_check, service_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS

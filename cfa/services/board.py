@@ -17,8 +17,11 @@ import fnmatch
 import re
 from collections.abc import Collection, Iterable, Mapping
 from functools import partial
+from itertools import chain, islice
+from math import ceil
 from typing import Any
 
+import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
@@ -29,8 +32,10 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.silence import patterns_in
 from cfa.messages.titles import title_of
+from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.uptime import Uptime
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -47,6 +52,7 @@ RECENT_SECONDS = 20
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
 RATE_STEP_SECONDS = 10
+MAX_RANKED = 100
 _NUMBER = re.compile(r"[0-9]+")
 _INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
@@ -59,8 +65,15 @@ class ServiceBoard:
     """
 
     def __init__(
-        self, evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident], at: float
+        self,
+        evaluator: Evaluator,
+        catalogue: ServiceCatalogue,
+        incidents: Iterable[Incident],
+        at: float,
+        book: UptimeBook | None = None,
     ) -> None:
+        """Without a ``book``, uptime comes from the evaluator's own record alone."""
+        self.book = book or UptimeBook(evaluator.config.inventory, UptimeRecord.of(evaluator, 0.0), at)
         self.at, self._config, self._store_name = at, evaluator.config, catalogue.store
         evaluator.statistics.windows.advance(at)
         catalogue.update(evaluator.statistics, evaluator.counters.counter_set.table_index)
@@ -91,6 +104,7 @@ class ServiceBoard:
         self._counters_report = at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
         self.state, self._since = self._state_from_results(evaluator, catalogue)
         self._jobs = {catalogue.numbers[name]: job.status(at) for name, job in evaluator.jobs.jobs.items()}
+        self.has_uptime = self._uptime_mask(catalogue.numbers)
         self._mark_checks()
         self._mark_jobs()
         is_listed = self._listed_mask(catalogue.numbers)
@@ -98,11 +112,45 @@ class ServiceBoard:
         for number in self._incidents:
             self._mark_incidents(number)
             is_listed[number] |= bool(self._open_incidents(number))
-        self.order = self._sort_worst_first(is_listed)
+        self.order = self._sort_worst_first(is_listed, catalogue)
 
-    def _sort_worst_first(self, is_listed: NDArray[np.bool_]) -> list[int]:
+    def _uptime_mask(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
+        """Select the services that are measured in time: those with checks, or with only request counters."""
+        has_uptime: NDArray[np.bool_] = ~self._is_probed
+        services = self._config.inventory.services
+        has_uptime[[number for number in self._jobs if not services[self.names[number]].is_measured]] = False
+        has_uptime[list(self._with_checks)] = True
+        if self._store_name in numbers:
+            has_uptime[numbers[self._store_name]] = False
+        return has_uptime
+
+    def uptime(self, number: int, seconds: float = BUDGET_SECONDS) -> Uptime:
+        """Return a service's figures of the last ``seconds``; unknown while a part of them has yet to be read."""
+        if not self.has_uptime[number]:
+            return Uptime()
+        timeline, end = self.book.timeline(self.names[number]), ceil(self.at)
+        if not self.book.has_ledger and timeline.watched:
+            probed_at = self._first_probed_at(number)
+            if probed_at is not None and max(probed_at + 3600, end - seconds) < timeline.watched[0][0]:
+                return Uptime()
+        return timeline.uptime(end - seconds, end, 1.0 - float(self._allowed_failure_ratio[number]))
+
+    def _rank_downtime(self, catalogue: ServiceCatalogue) -> None:
+        """Bring the oldest of the catalogue's spent budgets up to date. All of thousands would take too long."""
+        spent, failed = catalogue.budget_spent, self.book.services_with_failures() & catalogue.numbers.keys()
+        new = (number for name in failed if (number := catalogue.numbers[name]) not in spent)
+        for number in list(islice(chain(new, spent), MAX_RANKED)):
+            spent.pop(number, None)
+            left = self.uptime(number).downtime_budget_remaining
+            spent[number] = 0.0 if left is None else 1.0 - left
+
+    def _sort_worst_first(self, is_listed: NDArray[np.bool_], catalogue: ServiceCatalogue) -> list[int]:
         earned = np.maximum(self._allowed_failure_ratio * self.counts[-1].sum(axis=1), 1e-12)
         budget_used = self.counts[-1, :, BAD] / np.where(self._budget_failures > 0, self._budget_failures, earned)
+        self._rank_downtime(catalogue)
+        in_time = np.zeros(len(self.names))
+        in_time[list(catalogue.budget_spent)] = list(catalogue.budget_spent.values())
+        budget_used = np.where(self.has_uptime, in_time, budget_used)
         order = np.lexsort((np.array([_natural_key(name) for name in self.names], str), -budget_used, -self.state))
         numbers: list[int] = order[is_listed[order]].tolist()
         return numbers
@@ -249,6 +297,8 @@ class ServiceBoard:
             ],
             "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
             "objective": round(1 - float(self._allowed_failure_ratio[number]), 15),
+            "has_uptime": bool(self.has_uptime[number]),
+            **msgspec.to_builtins(self.uptime(number)),
             "good": good,
             "bad": bad,
             "availability": availability(good, bad),

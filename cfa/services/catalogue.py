@@ -35,6 +35,8 @@ class ServiceCatalogue:
         """The services that are not tracked because the limit on the number of scopes was reached."""
         self.checked: set[int] = set()
         """The services for which results of checks have arrived."""
+        self.budget_spent: dict[int, float] = {}
+        """The fraction of each budget in time that was spent, for sorting; the oldest figure comes first."""
         self._of_endpoint: dict[str, int] = {}
         self._nodes: dict[int, set[int]] = {}
         self._first_probed_at: dict[int, float] = {}

@@ -38,6 +38,7 @@ from fivenines_core.model.renames import NO_RENAMES, Renames
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
 from fivenines_core.wire.counts import counts_of, latency_of
+from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Observation, Vantage
 from fivenines_core.wire.series import Series
@@ -329,6 +330,13 @@ class LedgerReader:
     async def exclusions(self) -> list[Exclusion]:
         """Return all exclusions, oldest first; undoings are records of their own."""
         return await self._run_in(self._query_thread, read_exclusions)
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Return the exclusions in the form that reports read."""
+        in_force = select_in_force(records := await self.exclusions())
+        return [
+            LedgerExclusion(each.id or 0, each.start, each.end, dict(each.where), each in in_force) for each in records
+        ]
 
     def _read_local_totals(
         self,

@@ -7,11 +7,11 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pandas as pd
 
-from cfa.reports.counting import good_and_bad, is_counted
 from cfa.reports.incidents import ReportedIncident
 from cfa.reports.model import source_name
 from cfa.reports.period import Period
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.totals import Ints, TotalKey, Totals

@@ -16,10 +16,12 @@ from urllib.parse import urlsplit
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.collectors import fetch_counters, open_collectors
-from cfa.reports.compute import ReportSource
-from cfa.reports.files import fetch_incidents
+from cfa.reports.files import fetch_incidents, fetch_record
 from cfa.reports.incidents import ReportedIncident
 from cfa.reports.stored_incidents import read_incidents
+from cfa.services.book import UptimeRecord
+from cfa.services.ledgers import LedgerSource
+from cfa.services.reading import read_record
 from collector.config import CollectorConfig
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
@@ -32,6 +34,7 @@ from fivenines.config import Config
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.totals import Totals
 
 INCIDENTS_FILE = "cfa.sqlite"
@@ -49,6 +52,10 @@ class HistorySource:
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002
         """Return no rows: records of skipped probes are in the collectors' own databases, not in the history."""
+        return []
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Return no exclusions: the history only flags the intervals that they touch."""
         return []
 
 
@@ -83,7 +90,7 @@ class Records:
         )
 
     @contextlib.asynccontextmanager
-    async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[ReportSource]:
+    async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[LedgerSource]:
         """Yield the source of counts. If only a ``span`` of time will be read, it opens faster."""
         try:
             if self.counts is None:
@@ -130,6 +137,14 @@ class Records:
                 titled_from=0.0 if titled else math.inf,
             )
         return await fetch_incidents(self.incidents, start, end, AlarmEngineClient.from_config(self.config).headers)
+
+    async def read_record(self, since: float, now: float) -> UptimeRecord:
+        """Return the alarm engine's record of outages and watched time; an empty one if there is no engine."""
+        if self.incidents is None:
+            return UptimeRecord()
+        if isinstance(self.incidents, Path):
+            return await asyncio.to_thread(read_record, self.incidents, self.config.region, since, now)
+        return await fetch_record(self.incidents, since, AlarmEngineClient.from_config(self.config).headers)
 
 
 def _load_manifests(history: History) -> None:

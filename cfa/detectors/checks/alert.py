@@ -12,8 +12,10 @@ from typing import Literal
 
 import msgspec
 
+from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.incidents.flapping import Returns
 from cfa.incidents.incident import LEARNED_LATE, FailureExample, Severity, Span
+from cfa.statistics.spans import Stretch
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.series import CutOff
 
@@ -144,6 +146,7 @@ class Alert(msgspec.Struct, kw_only=True):
     them. ``is_failing`` is false while the alert only waits for its recovery to last. ``down_seconds`` is for how long
     it has failed without ten healthy seconds, from ``unbroken_since`` on. ``partial_at`` is the latest time at which
     the rule for partial failures was met, or 0. ``down_span`` is the run of failures that makes it a total outage.
+    ``recovered_at`` is set while its recovery is confirmed, but has yet to last.
 
     ``incident_id`` is set once the alert belongs to an incident. ``returns`` is set for an outage that came back soon
     after it was resolved. ``ended_at`` is the time from which the service was up again, and
@@ -161,7 +164,9 @@ class Alert(msgspec.Struct, kw_only=True):
     targets: list[TargetKey] = []
     scope: dict[str, str] = {}
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
+    downtime: DowntimeMeter = msgspec.field(default_factory=DowntimeMeter)
     is_failing: bool = True
+    recovered_at: float | None = None
     partial_at: float = 0.0
     down_span: Span | None = None
     unbroken_since: float | None = None
@@ -186,9 +191,13 @@ class Alert(msgspec.Struct, kw_only=True):
             cut_off.covers(host, self.started_at) for host in self.counts.failing_hosts
         )
 
+    def stretches(self, at: float) -> tuple[Stretch, ...]:
+        """Return its downtime up to its recovery, or up to ``at``."""
+        return self.downtime.stretches(float(round(self.ended_at or self.recovered_at or at)))
+
     def record_failing(self, since: float, until: float) -> None:
         """Record a time in which the service was down, or failed a part of its probes."""
-        self.unbroken_since = self.unbroken_since or since
+        self.unbroken_since, self.recovered_at = self.unbroken_since or since, None
         self.is_failing, self.down_seconds = True, max(self.down_seconds, until - self.unbroken_since)
         self.count_return()
 

@@ -68,6 +68,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
     def _report(self, votes: ServiceVotes, severity: Severity, reason: str, key: TargetKey) -> None:
         alert = self.alert = self.alert or votes.new_alert("chronic", votes.recent_failures[-1].example.at)
         votes.add_target(alert, key)
+        if not alert.has_fired:
+            votes.sample(alert, votes.recent_failures)
         if not alert.has_fired or severity == "page":
             alert.severity = severity
             votes.fire(alert, reason)

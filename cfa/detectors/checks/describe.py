@@ -5,7 +5,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Literal
 
-from cfa.detectors.checks.alert import MAX_EXAMPLES, RECOVERED, RECOVERY_REASONS, Alert, AlertState
+from cfa.detectors.checks.alert import BLIP, MAX_EXAMPLES, RECOVERED, RECOVERY_REASONS, Alert, AlertState
+from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.store.finding import FailureBreakdown, classify_failure
 from cfa.detectors.store.recovery import failure_ratio_upper_bound
@@ -50,6 +51,24 @@ def affected_service(alert: Alert) -> AffectedService:
         down_since=_down_since(alert),
         returns=alert.returns,
         end_reason=alert.end_reason,
+        recovered_at=alert.recovered_at,
+    )
+
+
+def recorded_outage(alert: Alert, at: float) -> RecordedOutage:
+    """Return an alert's downtime up to its end, or up to ``at``. What one location alone saw lies in that zone."""
+    locations = alert.counts.locations
+    return RecordedOutage(
+        id=f"{alert.started_at:.3f} {alert.kind} {alert.service}",
+        service=alert.service,
+        started_at=alert.started_at,
+        stretches=alert.stretches(at),
+        incident=alert.incident_id,
+        summary=_how_it_fails([alert]),
+        scope=({"zone": min(locations)} if len(locations) == 1 else {}) | (alert.downtime.scope or {}),
+        hosts=tuple(alert.counts.failing_hosts) if alert.kind == "outage" else (),
+        is_blip=alert.end_reason == BLIP,
+        is_ongoing=alert.ended_at is None and alert.recovered_at is None,
     )
 
 
@@ -78,9 +97,14 @@ class IncidentWriter:
     """Describes alerts. It needs the inventory for dependencies and error budgets, and a way to look up what still works."""
 
     def __init__(
-        self, region: str, inventory: Inventory, objective: Objective, still_healthy: Callable[[Alert], StillHealthy]
+        self,
+        region: str,
+        inventory: Inventory,
+        objective: Objective,
+        still_healthy: Callable[[Alert], StillHealthy],
+        now: Callable[[], float],
     ) -> None:
-        self._still_healthy = still_healthy
+        self._still_healthy, self._now = still_healthy, now
         self._region, self._inventory, self._objective = region, inventory, objective
 
     def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
@@ -133,6 +157,7 @@ class IncidentWriter:
             affected_service(alert),
             summary=_how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),
+            downtime_seconds=None if alert.location else sum(each.seconds for each in alert.stretches(self._now())),
             failures=counts.failures,
             attempts=counts.attempts,
             reason=example.reason if example else "",

@@ -8,10 +8,11 @@ import msgspec
 from cfa.config import CfaConfig
 from cfa.detectors.checks.alert import Alert, Failure
 from cfa.detectors.checks.attendance import Attendance
-from cfa.detectors.checks.describe import IncidentWriter
+from cfa.detectors.checks.describe import IncidentWriter, recorded_outage
 from cfa.detectors.checks.groups import GroupsState, IncidentGroups
 from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.monitor import MonitorState, ServiceMonitor
+from cfa.detectors.checks.record import RecordedOutage, UptimeRecorder, WatchedTime
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
 from cfa.detectors.checks.votes import Environment
@@ -40,6 +41,9 @@ class _StoredState(msgspec.Struct):
     attendance: Attendance = msgspec.field(default_factory=Attendance)
     evaluated_at: float = 0.0
     pruned_at: float = 0.0
+    watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
+    open_outages: list[RecordedOutage] = []
+    """For programs that read the engine's file."""
 
 
 class CheckDetector:
@@ -58,10 +62,11 @@ class CheckDetector:
         self.groups = IncidentGroups(
             config.inventory,
             triage,
-            IncidentWriter(config.region, config.inventory, self._objective, self._still_healthy),
+            IncidentWriter(config.region, config.inventory, self._objective, self._still_healthy, self._now),
             self._healthy_at,
         )
         self.faults = triage.faults
+        self.recorder = UptimeRecorder(config.inventory)
         self.journey_runs = JourneyRuns(owners)
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
@@ -84,6 +89,7 @@ class CheckDetector:
     def step(self, entry: FeedEntry, at: float) -> list[IncidentEvent]:
         """Apply the entry of a canary host, and return the resulting incident events."""
         self._environment.attendance.record_report(entry.host, entry.zone, at)
+        self.recorder.record_report(at)
         readings, has_failures = entry.readings, any(reading.failures for reading in entry.readings)
         has_news = False
         for reading in sorted(readings, key=lambda reading: reading.at) if has_failures else readings:
@@ -108,13 +114,15 @@ class CheckDetector:
         is_planned = reading.series.level is Level.ATTEMPT
         if reading.failures:
             self.journey_runs.record(subject.check, subject.location, reading.failures, at)
+        second = float(min(reading.at, int(at)))
         if successes := reading.counts.get(Outcome.SUCCESS):
-            second = float(min(reading.at, int(at)))
+            self.recorder.record_result(subject.service, subject.check, second, at)
             monitor.record_successes(subject, host, second, successes, is_planned=is_planned, now=at)
             if len(reading.counts) == 1:
                 return
         for observation in _failures_of(reading):
             self._active[subject.service] = monitor
+            self.recorder.record_result(subject.service, subject.check, second, at)
             monitor.record_failure(subject, _to_failure(subject, observation, host, at, is_planned=is_planned), at)
 
     def _group(self, at: float) -> list[IncidentEvent]:
@@ -125,11 +133,28 @@ class CheckDetector:
             monitor.ended = []
             if monitor.is_quiet:
                 del self._active[name]
-        return self.groups.evaluate(self._alerts(), ended, at)
+        events = self.groups.evaluate(self._alerts(), ended, at)
+        for outage in self._outages(ended):
+            self.recorder.record_outage(outage)
+        return events
+
+    def _outages(self, alerts: list[Alert]) -> list[RecordedOutage]:
+        def record(alert: Alert) -> list[RecordedOutage]:
+            return [] if alert.location else [recorded_outage(alert, self._now())]
+
+        return [outage for alert in alerts for outage in self.faults.run(f"service {alert.service}", record, alert)]
+
+    def open_outages(self) -> list[RecordedOutage]:
+        """Return the downtime of the open alerts, up to the latest report of a canary."""
+        return self._outages(self._alerts())
+
+    def _now(self) -> float:
+        return self._environment.attendance.reported_at
 
     def _prune(self, at: float) -> None:
         self._pruned_at = at
         self.groups.prune(at)
+        self.recorder.prune()
         self._environment.attendance.forget_silent()
         for monitor in self._monitors.values():
             monitor.prune(at)
@@ -141,7 +166,7 @@ class CheckDetector:
         monitor = self._monitors.get(alert.service)
         if monitor is None:
             return StillHealthy()
-        return monitor.results.still_healthy(alert.targets, alert.started_at, self._environment.attendance.reported_at)
+        return monitor.results.still_healthy(alert.targets, alert.started_at, self._now())
 
     def _healthy_at(self, alert: Alert) -> float:
         """Return the latest good result of a failing target from before the alert began, or 0 if there is none."""
@@ -154,6 +179,7 @@ class CheckDetector:
 
     def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
         """Undo what a centre without a network caused, and announce at once what the other locations saw instead."""
+        self.recorder.retract(cut_off)
         events = self.groups.retract_closed(cut_off, at)
         false_alerts = [alert for monitor in self._monitors.values() for alert in monitor.retract(cut_off)]
         events += self.groups.retract_open(cut_off, false_alerts, self._alerts(), at)
@@ -206,7 +232,13 @@ class CheckDetector:
         """Return the state to store in a snapshot."""
         monitors = {name: monitor.stored() for name, monitor in self._monitors.items()}
         return _StoredState(
-            monitors, self.groups.state, self._environment.attendance, self._evaluated_at, self._pruned_at
+            monitors,
+            self.groups.state,
+            self._environment.attendance,
+            self._evaluated_at,
+            self._pruned_at,
+            self.recorder.watched,
+            self.open_outages(),
         )
 
     def load(self, state: Any) -> None:
@@ -214,7 +246,7 @@ class CheckDetector:
         stored = msgspec.convert(state, _StoredState)
         self._monitors, self._active, self.groups.state = {}, {}, stored.groups
         self._evaluated_at, self._pruned_at = stored.evaluated_at, stored.pruned_at
-        self._environment.attendance = stored.attendance
+        self._environment.attendance, self.recorder.watched = stored.attendance, stored.watched
         for name, monitor_state in stored.monitors.items():
             self._add_monitor(name, monitor_state).results.record_moves(stored.attendance.reported_at)
 

@@ -279,7 +279,7 @@ class IncidentGroups:
         key = reason if "service" in alert.scope else f"{alert.service}-{reason}"
         opened = open_incident(Detection(signal, reason, alert.started_at, self._details([], [alert]), key=key))
         event = close_incident(opened[-1].incident, alert.ended_at or at, reason)
-        self.state.closed[event.incident.id] = event.incident
+        self.state.closed[event.incident.id], alert.incident_id = event.incident, event.incident.id
         return [event]
 
     def _end_reason(self, group: Group) -> str:

@@ -15,6 +15,7 @@ from cfa.detectors.checks.results import ServiceResults
 from cfa.detectors.checks.target import Target, Timing, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.incidents.incident import LEARNED_LATE
+from cfa.statistics.spans import Stretch
 from fivenines_core.wire.series import CutOff
 
 WAIT_SECONDS = 60.0
@@ -61,16 +62,24 @@ class LateOutage(NamedTuple):
             or (self.is_blip(votes, now) and self.started_at < votes.history.recorded_until)
         )
 
-    def as_alert(self, service: str, end_reason: str) -> Alert:
+    def as_alert(self, votes: ServiceVotes, end_reason: str) -> Alert:
         """Return the outage as an alert that has ended."""
-        alert = Alert(service=service, kind="outage", started_at=self.started_at, is_failing=False)
-        alert.targets = list(dict.fromkeys(run.target for run in self.runs))
+        alert = Alert(service=votes.service.name, kind="outage", started_at=self.started_at, is_failing=False)
+        for run in self.runs:
+            votes.add_target(alert, run.target)
+        share = max(self._share(check, votes.results) for check, _ in alert.targets)
+        alert.downtime.add(Stretch(float(round(self.started_at)), self.ended_at, share))
         alert.ended_at, alert.end_reason = self.ended_at, end_reason
         for run in self.runs:
             alert.counts.add_failures_of(run.counts)
             if run.up_host:
                 alert.counts.add_successes(1, run.up_host)
         return alert
+
+    def _share(self, check: str, results: ServiceResults) -> float:
+        """Return the share of a check's addresses that failed."""
+        failed = {run.target[1] for run in self.runs if run.target[0] == check}
+        return 1.0 if "" in failed else len(failed) / len(results.checks[check].targets.keys() - {""})
 
 
 class LateResults(msgspec.Struct):
@@ -120,7 +129,7 @@ class LateResults(msgspec.Struct):
         for outage in self.outages(votes.results, votes.service.quorum):
             is_known = outage.is_known(votes, alert, now)
             if not is_known and outage.ended_at < inf:
-                yield outage.as_alert(votes.service.name, BLIP if outage.is_blip(votes, now) else LEARNED_LATE)
+                yield outage.as_alert(votes, BLIP if outage.is_blip(votes, now) else LEARNED_LATE)
             elif not is_known or now - self.arrived_at < HINDSIGHT_SECONDS:
                 kept += [run for run in outage.runs if run not in kept]
         self.runs = kept

@@ -112,6 +112,8 @@ class ServiceMonitor:
             outage.check_partial_failure(votes, failure, target, now)
         if outage.alert:
             self._chronic.isolated = None
+        elif self._chronic.alert and effect == "starts_run":
+            votes.sample(self._chronic.alert, [failure])
 
     def evaluate(self, now: float) -> None:
         """Apply the passing of time: votes lapse, and recoveries last."""

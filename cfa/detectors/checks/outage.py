@@ -44,12 +44,14 @@ class OutageRule(msgspec.Struct, array_like=True):
 
     def follow_target(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> list[Alert]:
         """Apply the votes on a target, which have just been counted."""
-        if target.is_down and target.down_until > votes.history.counted_from:
-            if self.alert or votes.is_down_now(key[0], target, now):
-                self._add_downtime(votes, key, target, now)
-        elif self.alert and not self.alert.has_fired:
-            return self._end_if_over(votes, self.alert, now)
-        return []
+        is_down = target.is_down and target.down_until > votes.history.counted_from
+        if is_down and (self.alert or votes.is_down_now(key[0], target, now)):
+            self._add_downtime(votes, key, target, now)
+        if (alert := self.alert) is None:
+            return []
+        targets, timing = votes.results.checks[key[0]].targets, votes.results.timing(key[0])
+        alert.downtime.follow(key[0], targets, target, timing, _long_seconds(votes, now) if alert.partial_at else 0.0)
+        return [] if is_down or alert.has_fired else self._end_if_over(votes, alert, now)
 
     def _add_downtime(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> None:
         start, end = votes.history.add_downtime(target.down_from, target.down_until)
@@ -66,6 +68,9 @@ class OutageRule(msgspec.Struct, array_like=True):
     def check_partial_failure(self, votes: ServiceVotes, failure: Failure, target: Target, now: float) -> None:
         """Page if enough locations see a part of the probes fail. If it has paged already, add the target."""
         known, at, span = self.alert, failure.example.at, _span_seconds(votes, now)
+        is_long = target.is_down and _is_long(votes, (target.down_from, target.down_until), now)
+        if known and known.partial_at and not is_long:
+            votes.sample(known, [failure])
         if known and known.has_fired and target.is_down:
             return
         self.recent_results.setdefault(failure.location, RecentResults()).add(at, 0, 1)
@@ -78,6 +83,8 @@ class OutageRule(msgspec.Struct, array_like=True):
         if not is_partial:
             return
         alert = self.alert = known or votes.new_alert("outage", min(starts))
+        if not alert.partial_at:
+            votes.sample(alert, votes.recent_failures)
         alert.partial_at = at
         alert.recovery_seconds = max(alert.recovery_seconds, MIN_PARTIAL_RECOVERY_SECONDS, SPANS * span)
         alert.record_failing(min(starts), at)
@@ -117,9 +124,9 @@ class OutageRule(msgspec.Struct, array_like=True):
             if alert.has_fired:
                 votes.set_targets(alert, unrecovered)
             return []
-        if all(target.has_recovered(RECOVERY_SECONDS, now) for target in targets.values()):
-            alert.unbroken_since, alert.down_seconds = None, 0.0
         up_since = max((target.up_since or 0.0 for target in targets.values()), default=0.0) or now
+        if all(target.has_recovered(RECOVERY_SECONDS, now) for target in targets.values()):
+            alert.unbroken_since, alert.down_seconds, alert.recovered_at = None, 0.0, alert.recovered_at or up_since
         if not alert.has_fired:
             was_long = votes.history.latest_downtime >= votes.page_after(now)
             seen_until = alert.counts.last_failure_at + votes.results.timing(alert.targets[0][0]).unknown_seconds
@@ -159,4 +166,8 @@ def _span_seconds(votes: ServiceVotes, now: float) -> float:
 
 def _is_long(votes: ServiceVotes, run: Span, now: float) -> bool:
     """Return whether a run of failures is too long to be a part of a partial failure."""
-    return run[1] - run[0] >= max(RECOVERY_SECONDS, _span_seconds(votes, now))
+    return run[1] - run[0] >= _long_seconds(votes, now)
+
+
+def _long_seconds(votes: ServiceVotes, now: float) -> float:
+    return max(RECOVERY_SECONDS, _span_seconds(votes, now))

@@ -1,6 +1,6 @@
 """Hold the evidence that all of a service's alerts share: its locations' votes, and its past outages (pure)."""
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 
 import msgspec
@@ -9,8 +9,8 @@ from cfa.config.policy import BACKFILL_SECONDS
 from cfa.detectors.checks.alert import Alert, AlertKind, Failure, TargetKey
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.history import OutageHistory
-from cfa.detectors.checks.results import CheckResults, FailureEffect, ServiceResults
-from cfa.detectors.checks.target import GRACE_SECONDS, Target
+from cfa.detectors.checks.results import UNLISTED_CHECK, CheckResults, FailureEffect, ServiceResults
+from cfa.detectors.checks.target import GRACE_SECONDS, Target, locations_needed
 from cfa.incidents.incident import Severity
 from cfa.incidents.removal import IN_FLIGHT_SECONDS
 from fivenines_core.model.inventory import MonitoredService
@@ -19,6 +19,8 @@ from fivenines_core.model.subject import Subject
 from fivenines_core.wire.series import CutOff
 
 KEPT_RECENT_FAILURES = 32
+MAX_SAMPLE_SECONDS = 300.0
+"""One failure of a rare check must not count for hours beside checks that run often."""
 
 
 @dataclass(slots=True)
@@ -129,7 +131,19 @@ class ServiceVotes:
     def add_target(self, alert: Alert, key: TargetKey) -> None:
         """Add a target to an alert's failing ones."""
         if key not in alert.targets:
+            alert.downtime.widen_scope(*key, target.zone if (target := self.results.get(key)) else None)
             self.set_targets(alert, [*alert.targets, key])
+
+    def sample(self, alert: Alert, failures: Iterable[Failure]) -> None:
+        """Count planned probes' failures as the downtime of an alert in which only some fail."""
+        shortest = min((check.interval_seconds for check in self.service.checks.values()), default=0.0)
+        for failure in failures:
+            name, at, target = failure.target[0], failure.example.at, self.results.get(failure.target)
+            if failure.is_planned and target and at >= alert.started_at:
+                check = self.service.checks.get(name, UNLISTED_CHECK)
+                seconds = min(check.interval_seconds, max(shortest, MAX_SAMPLE_SECONDS)) / check.address_count
+                needed = locations_needed(target.voters, self.service.quorum)
+                alert.downtime.sample(name, failure.location, at, seconds, needed)
 
     def set_targets(self, alert: Alert, keys: list[TargetKey]) -> None:
         """Replace an alert's failing targets, unless none would be left."""

@@ -29,10 +29,7 @@ class ActionRows:
 
     def actions_after(self, number: int, limit: int = 1_000_000) -> list[RecordedAction]:
         """Return the actions after the ``number``-th, in order."""
-        rows = self._db.execute(
-            "SELECT number, after, at, body FROM actions WHERE number > ? ORDER BY number LIMIT ?", (number, limit)
-        )
-        return [_decode_action(row) for row in rows]
+        return read_actions(self._db, number, limit)
 
     def newest_actions(self, since: float, limit: int = 1_000) -> list[RecordedAction]:
         """Return the actions at or after the time ``since``, newest first."""
@@ -59,6 +56,12 @@ class ActionRows:
     def _reset_action_positions(self) -> None:
         """Move all actions before the first feed entry, because the collector's entry numbers have started over."""
         self._db.execute("UPDATE actions SET after = 0")
+
+
+def read_actions(database: sqlite3.Connection, number: int = 0, limit: int = 1_000_000) -> list[RecordedAction]:
+    """Return the actions after the ``number``-th from any connection, in order."""
+    query = "SELECT number, after, at, body FROM actions WHERE number > ? ORDER BY number LIMIT ?"
+    return [_decode_action(row) for row in database.execute(query, (number, limit))]
 
 
 def _decode_action(row: tuple[int, int, float, bytes]) -> RecordedAction:

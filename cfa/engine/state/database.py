@@ -21,6 +21,7 @@ from typing import ParamSpec, Self, TypeVar
 
 import msgspec
 
+from cfa.detectors.checks.record import RETENTION_SECONDS, RecordedOutage
 from cfa.detectors.counters.inputs import TableInputs
 from cfa.detectors.rules.job_state import JobState
 from cfa.engine.state.action_rows import SCHEMA as _ACTIONS
@@ -29,6 +30,7 @@ from cfa.engine.state.file import StateFile
 from cfa.engine.state.fire_drill_rows import FireDrillRows
 from cfa.engine.state.job_rows import SCHEMA as _JOBS
 from cfa.engine.state.job_rows import JobRows
+from cfa.engine.state.outage_rows import create_outages, read_outages, save_outages
 from cfa.engine.state.outbox_rows import OutboxRows
 from cfa.engine.state.replica_rows import ReplicaRows
 from cfa.engine.state.report_rows import ReportRows
@@ -45,8 +47,6 @@ __all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
 ALL = -1
 """The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
 SNAPSHOTS_KEPT = 3
-RETENTION_SECONDS = 400 * 86400.0
-"""Closed incidents and their pages are kept for a year and a month, so that last year's week can be reported."""
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS meta (key TEXT PRIMARY KEY, value REAL NOT NULL) WITHOUT ROWID;
@@ -65,7 +65,7 @@ CREATE TABLE IF NOT EXISTS snapshots (
     judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
 CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
-PRAGMA user_version = 4;
+PRAGMA user_version = 5;
 """
 _LATER_INDEXES = """
 CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
@@ -111,6 +111,7 @@ class Commit:
     actions: tuple[RecordedAction, ...] = ()
     tables: TableInputs = field(default_factory=TableInputs)
     jobs: Mapping[str, JobState] = field(default_factory=dict)
+    outages: tuple[RecordedOutage, ...] = ()
     has_seen_restore: bool = False
 
 
@@ -190,6 +191,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
             self._save_actions(commit.actions)
             self._save_table_inputs(commit.tables)
             self._save_jobs(commit.jobs)
+            save_outages(self._db, commit.outages)
             if commit.has_seen_restore:
                 self._db.execute("DELETE FROM meta WHERE key = 'restore_unseen'")
             if commit.snapshot is not None:
@@ -285,6 +287,10 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
         row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (incident_id,)).fetchone()
         return None if row is None else msgspec.json.decode(row[0], type=Incident)
 
+    def outages(self, since: float) -> list[RecordedOutage]:
+        """Return the services' outages that ended after ``since``."""
+        return read_outages(self._db, since)
+
     def delete_expired(self, now: float) -> None:
         """Delete the rows that are older than the retention period, and shrink the file."""
         cutoff = (now - RETENTION_SECONDS,)
@@ -292,6 +298,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
             self._db.execute("BEGIN IMMEDIATE")
             self._db.execute("DELETE FROM incidents WHERE closed_at < ?", cutoff)
             self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
+            self._db.execute("DELETE FROM outages WHERE ended_at < ?", cutoff)
             self._delete_actions_before(*cutoff)
             self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
@@ -312,6 +319,7 @@ def _create_schema(database: sqlite3.Connection) -> None:
     if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
         database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
     database.executescript(_LATER_INDEXES + _ACTIONS + _TABLES + _JOBS)
+    create_outages(database)
 
 
 def _decompress(data: bytes) -> bytes:

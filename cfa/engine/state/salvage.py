@@ -8,12 +8,18 @@ from typing import Any
 
 import msgspec
 
+from cfa.detectors.checks.record import RecordedOutage
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
 
 UNREADABLE = (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError)
-_BODY_TYPES: dict[str, type] = {"incidents": Incident, "outbox": Notification, "actions": OperatorAction}
+_BODY_TYPES: dict[str, type] = {
+    "incidents": Incident,
+    "outbox": Notification,
+    "actions": OperatorAction,
+    "outages": RecordedOutage,
+}
 
 
 def is_intact(database: sqlite3.Connection, *, with_bodies: bool = False) -> bool:

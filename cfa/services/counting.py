@@ -6,10 +6,14 @@ Counts from different sources are never added.
 
 import numpy as np
 
-from cfa.reports.sla import PROCESSED
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
+
+PROCESSED: frozenset[Outcome] = frozenset(
+    {Outcome.SUCCESS, Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER, Outcome.THROTTLED, Outcome.CUSTOMER_FAULT}
+)
+"""Outcomes in which the service responded. Throttles and customer errors are HTTP 400: requests, but not errors."""
 
 
 def is_counted(key: TotalKey) -> bool:

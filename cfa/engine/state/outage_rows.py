@@ -1,0 +1,68 @@
+"""Store the services' recorded outages in the alarm engine's database (shell)."""
+
+import contextlib
+import sqlite3
+from collections.abc import Iterable, Iterator
+from math import inf
+
+import msgspec
+
+from cfa.detectors.checks.alert import BLIP
+from cfa.detectors.checks.record import RecordedOutage
+from cfa.incidents.incident import CENTRE_CUT_OFF, LEARNED_LATE, Incident
+from cfa.statistics.spans import Stretch
+
+_SCHEMA = "CREATE TABLE outages (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID"
+_DECODE = msgspec.json.Decoder(RecordedOutage).decode
+
+
+def create_outages(database: sqlite3.Connection) -> None:
+    """Add the table if it is missing, with the outages that release 7a433890 kept only in its incidents."""
+    if not _has_table(database):
+        with database:
+            database.execute("BEGIN IMMEDIATE")
+            database.execute(_SCHEMA)
+            save_outages(database, _from_incidents(database))
+
+
+def save_outages(database: sqlite3.Connection, outages: Iterable[RecordedOutage]) -> None:
+    """Add or replace outages."""
+    rows = [(outage.id, outage.ended_at, msgspec.json.encode(outage)) for outage in outages]
+    database.executemany("INSERT OR REPLACE INTO outages VALUES (?, ?, ?)", rows)
+
+
+def read_outages(database: sqlite3.Connection, since: float) -> list[RecordedOutage]:
+    """Return the outages that ended after ``since``, also from a file that has not been upgraded."""
+    if not _has_table(database):
+        return [outage for outage in _from_incidents(database) if outage.ended_at > since]
+    return [_DECODE(body) for (body,) in database.execute("SELECT body FROM outages WHERE ended_at > ?", (since,))]
+
+
+def _has_table(database: sqlite3.Connection) -> bool:
+    return database.execute("SELECT 1 FROM sqlite_master WHERE name = 'outages'").fetchone() is not None
+
+
+def _from_incidents(database: sqlite3.Connection) -> Iterator[RecordedOutage]:
+    (last_at,) = database.execute("SELECT COALESCE(MAX(value), 0) FROM meta WHERE key = 'received_at'").fetchone()
+    for (body,) in database.execute("SELECT body FROM incidents"):
+        with contextlib.suppress(msgspec.DecodeError, UnicodeDecodeError):  # it is then estimated from the ledger
+            yield from _total_outages(msgspec.json.decode(body, type=Incident), last_at)
+
+
+def _total_outages(incident: Incident, last_at: float) -> Iterator[RecordedOutage]:
+    """Yield each service's first outage if it was total. Other shares, and the healthy times of a return, are unknown."""
+    episode, reason = incident.episodes[0], incident.timeline[0].reason if incident.timeline else incident.reason
+    if reason not in ("down", BLIP, LEARNED_LATE) or episode.closed_reason == CENTRE_CUT_OFF:
+        return
+    for part in episode.affected:
+        if part.since is not None and part.scope.keys() <= {"service", "endpoint"}:
+            start, end = part.earlier[0] if part.earlier else (part.since, part.until or episode.closed_at or inf)
+            yield RecordedOutage(
+                id=f"{incident.id} {part.service}",
+                service=part.service,
+                started_at=start,
+                stretches=(Stretch(round(start), round(last_at if end == inf else end)),),
+                incident=incident.id,
+                summary=part.summary,
+                is_blip=reason == BLIP,
+            )

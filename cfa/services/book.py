@@ -1,0 +1,123 @@
+"""Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure)."""
+
+from collections.abc import Iterable, Sequence
+from math import ceil, inf
+
+import msgspec
+
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.engine.evaluator_state import EvaluatorState
+from cfa.engine.snapshot_schedule import REST_SECONDS
+from cfa.services.estimate import CHECKS, TABLE_PROBES, IntervalShares, LedgerShares
+from cfa.services.planned import PlannedWork, planned_work
+from cfa.services.uptime import Timeline
+from cfa.statistics.spans import Span, clip, intersect, subtract, union
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+
+_NO_SHARES = IntervalShares()
+
+
+class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
+    """What the alarm engine knows from ``since`` on. Without an engine it is empty, and everything is estimated.
+
+    ``outages`` are by service and id, and ``windows`` are the excluded maintenance. Services may have former names.
+    """
+
+    since: float = 0.0
+    watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
+    outages: dict[str, dict[str, RecordedOutage]] = {}
+    windows: Sequence[PlannedWork] = ()
+
+    @classmethod
+    def of(cls, evaluator: EvaluatorState, since: float, windows: Sequence[PlannedWork] = ()) -> "UptimeRecord":
+        """Return a view of what an evaluator has in memory."""
+        recorder = evaluator.checks.recorder
+        record = cls(since=since, watched=recorder.watched, outages=recorder.outages, windows=windows)
+        return record.with_outages(evaluator.checks.open_outages())
+
+    def with_outages(self, outages: Iterable[RecordedOutage]) -> "UptimeRecord":
+        """Return it with further outages. Those that it has already stay as they are."""
+        added: dict[str, dict[str, RecordedOutage]] = {}
+        for outage in outages:
+            added.setdefault(outage.service, {})[outage.id] = outage
+        changed = {service: by_id | self.outages.get(service, {}) for service, by_id in added.items()}
+        return msgspec.structs.replace(self, outages=self.outages | changed)
+
+
+class UptimeBook:
+    """The timelines of all services as of ``at``. :mod:`cfa.services.reading` fills ``shares`` from the ledger."""
+
+    def __init__(
+        self,
+        inventory: Inventory,
+        record: UptimeRecord,
+        at: float,
+        exclusions: Iterable[LedgerExclusion] = (),
+        shares: LedgerShares | None = None,
+    ) -> None:
+        self.inventory, self.record, self.at = inventory, record, at
+        self.shares = shares or LedgerShares(inventory)
+        self.has_ledger = shares is not None
+        """False if the caller has yet to read the ledger."""
+        self.planned = planned_work(record.windows, exclusions, inventory.renames, at)
+        self._running = clip(record.watched.running, record.since, ceil(at))
+        self._down: dict[str, list[Span]] = {}
+
+    def services(self) -> list[str]:
+        """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
+        counted = (name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources)
+        names = {
+            *self.inventory.services,
+            *self.shares.services,
+            *map(self.inventory.renames.name, self.record.watched.services),
+        }
+        return sorted({*filter(self._has_checks, names), *counted})
+
+    def services_with_failures(self) -> set[str]:
+        """Return all services that may have any downtime."""
+        failed = (name for name, own in self.shares.services.items() if any(c.failures.size for c in own.values()))
+        return {*map(self.inventory.renames.name, self.record.outages), *failed}
+
+    def _has_checks(self, service: str) -> bool:
+        if known := self.inventory.services.get(service):
+            return bool(known.checks)
+        return service in self.record.watched.services or CHECKS in self.shares.services.get(service, ())
+
+    def _outages(self, service: str) -> list[RecordedOutage]:
+        names = self.inventory.renames.all_names(service)
+        return [outage for name in names for outage in self.record.outages.get(name, {}).values()]
+
+    def timeline(self, service: str) -> Timeline:
+        """Return a service's timeline. Its checks count where it had any, and else its best request counters."""
+        names, watched = self.inventory.renames.all_names(service), self.record.watched.services
+        own = watched.get(service, []) if len(names) == 1 else union(s for name in names for s in watched.get(name, ()))
+        recorded, shares = intersect(own, self._running), _NO_SHARES
+        sources = self.shares.services.get(service, {})
+        source = (
+            CHECKS if self._has_checks(service) else min((each for each in sources if each > CHECKS), default=CHECKS)
+        )
+        if counts := sources.get(source):
+            counted, taken = (
+                clip(counts.watched, self.record.since, self.at),
+                self._running if source == CHECKS else recorded,
+            )
+            shares = IntervalShares(subtract(counted, taken) if taken else counted, counts.failures, source == CHECKS)
+        return Timeline(service, recorded, self._outages(service), shares, self.planned)
+
+    def has_outage(self, service: str, start: float, end: float) -> bool:
+        """Return whether recorded downtime lies in this time."""
+        if service not in self._down:
+            self._down[service] = union(each[:2] for outage in self._outages(service) for each in outage.stretches)
+        return bool(clip(self._down[service], start, end))
+
+    def unrecorded(self, start: float, end: float) -> list[Span]:
+        """Return the ledger's intervals in this time whose results the engine has not recorded."""
+        watched = self.record.watched
+        lag = [(until, until + REST_SECONDS) for _, until in watched.running[-1:]]  # a stored record is a little behind
+        running = clip(union([*clip(watched.running, start, end), *lag]), watched.estimated_until, inf)
+        recorded = union(
+            (interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS) for since, until in running
+        )
+        return subtract([(start, end)], clip(recorded, interval_of(watched.estimated_until) + INTERVAL_SECONDS, inf))

@@ -1,0 +1,49 @@
+"""The ledger as uptime and reports read it, and several ledgers as one (shell)."""
+
+import asyncio
+from collections.abc import Sequence
+from typing import Protocol
+
+from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.totals import Totals, merge_totals
+
+
+class LedgerSource(Protocol):
+    """A source of ledger counts: one collector, several collectors, or a folder of history files."""
+
+    async def totals(self, kind: str, start: float, end: float) -> Totals:
+        """Return the sums of the intervals that begin in ``[start, end)``.
+
+        ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. Raises ``FeedUnavailable``.
+        """
+        ...
+
+    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
+        """Return the planned probes in ``[start, end)`` that were not made. Raises ``FeedUnavailable``."""
+        ...
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Return the exclusions, undone ones included. Raises ``FeedUnavailable``."""
+        ...
+
+
+class CombinedLedgers:
+    """Several ledgers read as one, by adding their sums. If any ledger does not respond, the read fails."""
+
+    def __init__(self, sources: Sequence[LedgerSource]) -> None:
+        self._sources = tuple(sources)
+
+    async def totals(self, kind: str, start: float, end: float) -> Totals:
+        """Return the sums of all ledgers, added together."""
+        per_ledger = await asyncio.gather(*(source.totals(kind, start, end) for source in self._sources))
+        return await asyncio.to_thread(merge_totals, per_ledger)
+
+    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
+        """Return the unobserved probes of all ledgers."""
+        per_ledger = await asyncio.gather(*(source.unobserved(start, end) for source in self._sources))
+        return [row for rows in per_ledger for row in rows]
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Return the exclusions of all ledgers."""
+        return [exclusion for source in self._sources for exclusion in await source.excluded_times()]

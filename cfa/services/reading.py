@@ -1,0 +1,81 @@
+"""Read what uptime needs from the ledger, and from the file of an alarm engine (shell)."""
+
+import contextlib
+import sqlite3
+import zlib
+from itertools import pairwise
+from pathlib import Path
+
+import msgspec
+
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.engine.state.action_rows import read_actions
+from cfa.engine.state.outage_rows import read_outages
+from cfa.incidents.maintenance import MaintenanceLog
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.ledgers import LedgerSource
+from cfa.services.planned import excluded_windows
+from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.totals import KINDS, Totals
+
+CHUNK_BYTES = 10_000_000
+"""The size of the sums that one read should return. They are copied a few times, here and in the collector."""
+
+
+def chunk_seconds(inventory: Inventory, kind: str) -> int:
+    """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
+    checks = [check for service in inventory.services.values() for check in service.checks.values()]
+    keys = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
+    hour_bytes = keys * (3600 // INTERVAL_SECONDS) * (3 + len(KINDS[kind])) * 8
+    return 3600 * next((hours for hours in (24, 12, 8, 6, 4, 3, 2) if hours * hour_bytes <= CHUNK_BYTES), 1)
+
+
+def split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
+    """Split ``[start, end)`` at the multiples of ``seconds``. These include midnight UTC, where history files end."""
+    edges = range(start - start % seconds + seconds, end, seconds)
+    return list(pairwise((start, *edges, end))) if start < end else []
+
+
+async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> None:
+    """Add a chunk of totals by table to the book. The larger totals by check are read only to estimate failures."""
+    if not len(tables.start):
+        return
+    start, end = int(tables.start.min()), int(tables.start.max()) + INTERVAL_SECONDS
+    failing = book.shares.add_tables(tables, book.unrecorded(start, end))
+    failing = [(service, at) for service, at in failing if not book.has_outage(service, at, at + INTERVAL_SECONDS)]
+    for since, until in split(start, end, chunk_seconds(book.inventory, "checks")) if failing else ():
+        if services := {service for service, at in failing if since <= at < until}:
+            book.shares.add_checks(await ledger.totals("checks", since, until), services, book.has_outage)
+
+
+async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
+    """Add the ledger's intervals that begin in ``[start, end)`` to the book."""
+    for span in split(start, end, chunk_seconds(book.inventory, "tables")):
+        await add_totals(book, ledger, await ledger.totals("tables", *span))
+
+
+class _StoredChecks(msgspec.Struct):
+    watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
+    open_outages: list[RecordedOutage] = []
+
+
+class _StoredSnapshot(msgspec.Struct):
+    checks: _StoredChecks = msgspec.field(default_factory=_StoredChecks)
+
+
+def read_record(path: Path, region: str, since: float, now: float) -> UptimeRecord:
+    """Return the record in an engine's file, which may be in use; it ends at its last snapshot. Raises ``OSError``."""
+    maintenance = MaintenanceLog()
+    try:
+        with contextlib.closing(connect_read_only(path)) as database:
+            row = database.execute("SELECT judgement FROM snapshots ORDER BY number DESC LIMIT 1").fetchone()
+            stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
+            outages = read_outages(database, since)
+            maintenance.extend(read_actions(database))
+    except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
+        raise OSError(f"cannot read the outages in {path}: {error}") from error
+    windows = excluded_windows(maintenance.windows(since, now), region)
+    record = UptimeRecord(since=since, watched=stored.checks.watched, windows=windows)
+    return record.with_outages(outages).with_outages(stored.checks.open_outages)

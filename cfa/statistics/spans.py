@@ -1,0 +1,85 @@
+"""Arithmetic on spans of time (pure). Except where stated, a list of spans is in order and has no overlaps."""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator, Sequence
+from heapq import heappop, heappush
+from itertools import pairwise
+from operator import itemgetter
+from typing import NamedTuple
+
+Span = tuple[float, float]
+_START, _END = itemgetter(0), itemgetter(1)
+
+
+class Stretch(NamedTuple):
+    """A time in which a ``share`` of a service's requests failed."""
+
+    start: float
+    end: float
+    share: float = 1.0
+
+    @property
+    def seconds(self) -> float:
+        """The downtime."""
+        return (self.end - self.start) * self.share
+
+
+def insert(spans: list[Span], start: float, end: float, max_gap: float = 0.0) -> None:
+    """Add a span, and join it with those that are at most ``max_gap`` away."""
+    first, stop = bisect_left(spans, start - max_gap, key=_END), bisect_right(spans, end + max_gap, key=_START)
+    spans[first:stop] = [(min(start, spans[first][0]), max(end, spans[stop - 1][1])) if first < stop else (start, end)]
+
+
+def union(spans: Iterable[Span]) -> list[Span]:
+    """Join spans that may overlap, and come in any order."""
+    joined: list[Span] = []
+    for start, end in sorted(spans):
+        if start < end:
+            insert(joined, start, end)
+    return joined
+
+
+def clip(spans: Sequence[Span], start: float, end: float) -> list[Span]:
+    """Return the parts of the spans between ``start`` and ``end``."""
+    inside = list(spans[bisect_right(spans, start, key=_END) : bisect_left(spans, end, key=_START)])
+    if not inside or end <= start:
+        return []
+    inside[0] = max(start, inside[0][0]), inside[0][1]
+    inside[-1] = inside[-1][0], min(end, inside[-1][1])
+    return inside
+
+
+def intersect(spans: Iterable[Span], others: Sequence[Span]) -> list[Span]:
+    """Return the times that are in both."""
+    return [part for start, end in spans for part in clip(others, start, end)]
+
+
+def subtract(spans: Iterable[Span], others: Sequence[Span]) -> list[Span]:
+    """Return the times that are not in ``others``."""
+    return [
+        (before[1], after[0])
+        for start, end in spans
+        for before, after in pairwise([(start, start), *clip(others, start, end), (end, end)])
+        if before[1] < after[0]
+    ]
+
+
+def length(spans: Iterable[Span]) -> float:
+    """Return the seconds in all spans."""
+    return sum(end - start for start, end in spans)
+
+
+def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:
+    """Cut overlapping stretches, in any order, so that each moment counts once; yield each part with its source's index.
+
+    The highest share counts, and among equals the stretch that began first.
+    """
+    waiting = sorted(range(len(stretches)), key=lambda index: -stretches[index].start)
+    begun: list[tuple[float, float, int]] = []
+    for start, end in pairwise(sorted({at for stretch in stretches for at in stretch[:2]})):
+        while waiting and (stretch := stretches[waiting[-1]]).start <= start:
+            heappush(begun, (-stretch.share, stretch.start, waiting.pop()))
+        while begun and stretches[begun[0][2]].end <= start:
+            heappop(begun)
+        if begun:
+            yield begun[0][2], Stretch(start, end, -begun[0][0])
