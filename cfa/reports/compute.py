@@ -16,6 +16,7 @@ from msgspec import structs
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.aggregate import IntervalAggregator
+from cfa.reports.audience import OPERATORS, Audience
 from cfa.reports.build import ReportTerms, assemble_report
 from cfa.reports.incidents import ReportedIncident
 from cfa.reports.model import Report
@@ -23,6 +24,7 @@ from cfa.reports.period import Period
 from cfa.reports.summary import ReportBins
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
+from cfa.services.book import UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import chunk_seconds, split
 from fivenines_core.model.inventory import Inventory
@@ -42,6 +44,8 @@ async def compute_report(
     now: float,
     *,
     counters: Totals | None = None,
+    record: UptimeRecord | None = None,
+    audience: Audience = OPERATORS,
 ) -> Report:
     """Compute the report of a period. Raise ``FeedUnavailable`` if the ledger cannot be read.
 

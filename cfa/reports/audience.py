@@ -1,0 +1,16 @@
+"""Say who a report is for, and so what it may hold (pure)."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class Audience:
+    """A report's readers. Without ``services`` they see all. ``public`` readers see only what a status page shows."""
+
+    title: str = ""
+    services: tuple[str, ...] = ()
+    public: bool = False
+
+
+OPERATORS = Audience()
+"""Those who see everything."""
