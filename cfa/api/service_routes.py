@@ -18,10 +18,12 @@ from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.search import matches_search
 from cfa.messages.view import incident_view
 from cfa.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
-from cfa.services.board import STATES, ServiceBoard, worst_first
+from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.live import LiveUptime
+from cfa.services.open_incidents import recovered_at, worst_first
+from cfa.services.states import STATES
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25
@@ -165,8 +167,12 @@ class ServicesApi:
         return _newest_first(results)
 
     async def _incidents_json(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:
-        inventory = self._engine.config.inventory
-        views = [incident_view(each, inventory) | {"services": self.catalogue.services_of(each)} for each in incidents]
+        inventory, jobs = self._engine.config.inventory, self._engine.evaluator.jobs.jobs
+        views = [
+            incident_view(each, inventory)
+            | {"services": self.catalogue.services_of(each), "recovered_at": recovered_at(each, jobs)}
+            for each in incidents
+        ]
         return await self._store.run(self._store.with_deliveries, views)
 
 

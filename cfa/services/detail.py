@@ -13,8 +13,9 @@ import numpy as np
 
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
-from cfa.services.board import ServiceBoard, subject_counts, windows_view
+from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.window_counts import subject_counts, windows_view
 from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.objective import cell_verdict

@@ -16,6 +16,11 @@ def condition(job: Job) -> str:
     return _CONDITIONS.get(job.state, "")
 
 
+def runs(job: Job) -> str:
+    """Return "6 of 7 on time", or "" before the first run."""
+    return f"{wording.whole(job.runs_on_time or 0)} of {wording.whole(job.runs)} on time" if job.runs else ""
+
+
 def last_ping(job: Job, now: float) -> str:
     """Return "last ping 3 h ago", or "no ping yet"."""
     return "no ping yet" if job.last_ping_at is None else f"last ping {wording.roughly(now - job.last_ping_at)} ago"

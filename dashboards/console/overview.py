@@ -113,11 +113,13 @@ def condition(service: Service, now: float, zone: str) -> str:
     """Describe a service's state and since when it has held."""
     if service.is_unprobed:
         return f"{state(service).word} when last probed; nobody probes it now"
+    if service.recovered_at:
+        return wording.capital(wording.recovered(service.recovered_at, now))
     if countdown := page_countdown(service):
         return wording.capital(countdown)
     if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):
         return jobs.condition(service.job)
-    if service.state == "degraded" and not service.incidents:
+    if service.state == "degraded" and all(each.is_note or each.recovered_at for each in service.incidents):
         return "The latest requests failed"
     if service.since is None:
         return "No results yet" if service.state == "unknown" else state(service).word

@@ -149,6 +149,11 @@ def since(at: float, now: float, zone: str) -> str:
     return f"since {moment(at, zone) if now - at < 86400 else day(at, zone)} ({duration(now - at)})"
 
 
+def recovered(at: float, now: float) -> str:
+    """Describe a recovery that has yet to last: ``recovered 3 min ago; watching``."""
+    return f"recovered {roughly(now - at)} ago; watching"
+
+
 def iso(at: float | None) -> str:
     """Format a time in ISO 8601, for the ``datetime`` attribute of ``<time>``."""
     return "" if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -102,6 +102,8 @@ class AffectedService(msgspec.Struct, frozen=True, kw_only=True):
     summary: str = ""
     since: float | None = None
     until: float | None = None
+    recovered_at: float | None = None
+    downtime_seconds: float | None = None
     budget_burned: float | None = None
     acknowledged_by: str | None = None
 
@@ -124,6 +126,8 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     * ``folded_into``: the broader incident that this one was merged into.
     * ``children``: the incidents that were merged into this one.
     * ``earlier``: the previous episodes of an incident that was reopened.
+    * ``recovered_at``: set while everything works again, but it stays open to absorb flapping.
+    * ``is_note`` and ``downtime_seconds``: only in a service's ``incidents`` and ``blips``.
     """
 
     id: str
@@ -143,6 +147,9 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     closed_at: float | None = None
     closed_reason: str | None = None
     ended_at: float | None = None
+    recovered_at: float | None = None
+    is_note: bool = False
+    downtime_seconds: float | None = None
     duration_seconds: float | None = None
     reason: str = ""
     title: str = ""

@@ -45,6 +45,8 @@ class Check(msgspec.Struct, frozen=True, kw_only=True):
     """One check of a service. ``locations`` are those that are to run it, or None if the alarm engine does not say."""
 
     id: str
+    request: str = ""
+    certificate_expires_at: float | None = None
     interval_seconds: float = 0.0
     timeout_seconds: float = 0.0
     locations: list[str] | None = None
@@ -64,6 +66,8 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     last_success_at: float | None = None
     last_run_seconds: float | None = None
     started_at: float | None = None
+    runs_on_time: int | None = None
+    runs: int | None = None
 
 
 class Service(msgspec.Struct, frozen=True, kw_only=True):
@@ -77,10 +81,21 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     kind: str = "service"
     state: str = "unknown"
     since: float | None = None
+    recovered_at: float | None = None
     is_unprobed: bool = False
     incidents: list[Incident] = []
     source: str | None = None
     objective: float | None = None
+    has_uptime: bool = False
+    uptime: float | None = None
+    uptime_verdict: str | None = None
+    uptime_estimated: bool = False
+    downtime_seconds: float | None = None
+    downtime_allowed_seconds: float | None = None
+    downtime_budget_remaining: float | None = None
+    watched_seconds: float = 0.0
+    planned_seconds: float = 0.0
+    planned_downtime_seconds: float = 0.0
     good: int = 0
     bad: int = 0
     availability: float | None = None
@@ -118,18 +133,27 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
         return self.runbook if self.runbook and self.runbook.lower().startswith(("http://", "https://")) else None
 
     @property
+    def figure(self) -> float | None:
+        """The figure that the objective applies to: the uptime, or for a database the share of good requests."""
+        return self.uptime if self.has_uptime else self.availability
+
+    @property
     def is_below_objective(self) -> bool:
-        """True if the availability is known and lower than the objective."""
-        return self.availability is not None and self.availability < (self.objective or 0.0)
+        """True if its figure is known and lower than the objective."""
+        return self.figure is not None and self.figure < (self.objective or 0.0)
 
     @property
     def budget_left(self) -> float | None:
         """The fraction of the error budget to show. An older alarm engine sends only ``budget_remaining``."""
+        if self.has_uptime:
+            return self.downtime_budget_remaining
         return self.budget_remaining if self.full_budget_remaining is None else self.full_budget_remaining
 
     @property
     def budget_ends_at(self) -> float | None:
-        """The time at which :attr:`budget_left` is spent at the current rate, if ever."""
+        """The time at which a budget in requests is spent at the current rate, if ever."""
+        if self.has_uptime:
+            return None
         return self.budget_gone_at if self.full_budget_remaining is None else self.full_budget_gone_at
 
 
