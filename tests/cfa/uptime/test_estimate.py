@@ -1,0 +1,71 @@
+"""Uptime from the ledger's counts: for request counters, and for checks without a record."""
+
+import json
+
+import pytest
+
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.reading import read_shares
+from cfa.statistics.spans import Stretch
+from fivenines.config import parse
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import sum_rows
+
+START, END = 1_800_000_000, 1_800_007_200
+
+
+def row(interval, good, bad, **series):
+    check = {"vantage": Vantage.CANARY, "level": Level.ATTEMPT, "operation": OperationClass.CHECK, "table": "shop"}
+    counts = {Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}
+    fields = check | {"endpoint": "shop", "host": "host", "zone": "az1"} | series
+    return IntervalRow(series=Series(**fields), start=START + 300 * interval, version=1, counts=counts)
+
+
+async def figures(rows, record=None, service="shop", **settings):
+    class Ledger:
+        async def totals(self, kind, start, end):
+            return sum_rows(kind, [each for each in rows if start <= each.start < end])
+
+    config = parse(json.dumps({"services": {"shop": {"url": "http://shop.example/"} | settings}}), "test.yaml")
+    book = UptimeBook(config.cfa.inventory, record or UptimeRecord(), END)
+    await read_shares(book, Ledger(), START, END)
+    timeline = book.timeline(service)
+    uptime = timeline.uptime(START, END, 0.99)
+    assert sum(each.downtime_seconds for each in timeline.rows(START, END)) == pytest.approx(uptime.downtime_seconds)
+    return uptime.downtime_seconds, uptime.watched_seconds, uptime.uptime_estimated
+
+
+@pytest.mark.parametrize(("settings", "seconds"), [({}, 120), ({"quorum": 1}, 300)])
+async def test_the_worst_check_counts_at_the_quorum_of_locations(settings, seconds):
+    checkout = [row(0, 5 - bad, bad, zone=zone) for zone, bad in (("az1", 5), ("az2", 2), ("az3", 0))]
+    home = [row(interval, 290, 10 * (interval == 0), endpoint="home") for interval in (0, 1, 5)]
+    assert await figures(checkout + home, **settings) == (seconds, 900, True)
+
+
+async def test_one_failure_that_its_retry_refutes_is_no_downtime():
+    assert await figures([row(0, 4, 1), row(0, 1, 0, level=Level.CONFIRM)]) == (0, 300, True)
+
+
+async def test_the_result_of_a_rare_check_holds_until_the_next():
+    assert await figures([row(3, 1, 0), row(15, 0, 1)], every="1h") == (3600, 7200, True)
+
+
+async def test_nothing_is_estimated_where_there_is_a_record():
+    watched = WatchedTime([(START + 310, START + 600)], {"shop": [(START, END)]})
+    assert await figures([row(1, 0, 5)], UptimeRecord(watched=watched)) == (0, 290, False)
+    assert await figures([row(0, 3, 2), row(1, 0, 5)], UptimeRecord(watched=watched)) == (120, 590, True)
+    outage = RecordedOutage(id="", service="shop", started_at=START, stretches=(Stretch(START, START + 77),))
+    assert await figures([row(0, 3, 2)], UptimeRecord().with_outages([outage])) == (77, 300, True)
+
+
+async def test_counters_weigh_each_interval_alike():
+    server = {"vantage": Vantage.SERVER, "operation": next(iter(OperationClass)), "table": "api/orders"}
+    rows = [
+        row(0, 1_000_000, 0, **server),
+        row(1, 5, 5, **server),
+        row(1, 0, 9, **server | {"vantage": Vantage.CUSTOMER}),
+    ]
+    assert await figures(rows, service="api") == (150, 600, False)
