@@ -5,17 +5,19 @@ import numpy as np
 from cfa.reports.trend_counts import DAY_SECONDS
 from cfa.reports.trend_model import BudgetForecast
 from cfa.services.budget import full_budget_remaining
+from cfa.services.estimate import Floats
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.wire.totals import Ints
 
 RATE_DAYS = 7
 
 
-def forecast_budget(days: Ints, objective: float, probes_per_second: float, now: float) -> BudgetForecast:
+def forecast_budget(days: Ints | Floats, objective: float, probes_per_second: float, now: float) -> BudgetForecast:
     """Move the 30-day window forward day by day: old failures leave it, and new ones come at the recent rate.
 
     ``days`` holds the good and the bad requests of each day up to ``now``. Without planned probes
-    (``probes_per_second`` is 0), the budget is the allowed share of the requests in the window.
+    (``probes_per_second`` is 0), the budget is the allowed share of the requests in the window. For a budget in time,
+    pass seconds up and down, and one probe a second.
     """
     good, bad = days
     requests, allowed = good + bad, 1.0 - objective
@@ -26,7 +28,7 @@ def forecast_budget(days: Ints, objective: float, probes_per_second: float, now:
     daily_requests = probes_per_second * DAY_SECONDS or recent.sum() / max(1, np.count_nonzero(recent))
     if probes_per_second:
         budget = np.full(len(ahead), allowed * daily_requests * len(bad))
-        left: float | None = full_budget_remaining(int(bad.sum()), float(budget[0]))
+        left: float | None = full_budget_remaining(bad.sum().item(), float(budget[0]))
     else:
         budget = allowed * (kept_requests + daily_requests * ahead)
         left = budget_remaining(int(good.sum()), int(bad.sum()), allowed)

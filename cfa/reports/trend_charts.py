@@ -5,7 +5,7 @@ Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG. No user
 
 from math import ceil, sqrt
 
-from cfa.reports import wording
+from cfa.reports import trend_wording, wording
 from cfa.reports.strip import SHADES, svg_text
 from cfa.reports.trend_model import WEEKDAYS, ServiceTrend
 
@@ -23,7 +23,7 @@ def weeks_chart(trend: ServiceTrend) -> str:
     """Return a chart with a bar for each week, which hangs down from 100 %, and a line at the objective."""
     left, top, bottom = 62, 8, _HEIGHT - 20
     allowed = 1 - trend.objective
-    scale = max(1.25 * allowed, 1e-9, *(1 - week.ratio for week in trend.weeks if week.ratio is not None))
+    scale = max(1.25 * allowed, 1e-9, *(1 - week.headline for week in trend.weeks if week.headline is not None))
     step, line = (_WIDTH - left) / max(len(trend.weeks), 4), top + (bottom - top) * allowed / scale
     labels = {line: wording.percent(trend.objective)}
     if line - top >= 12:
@@ -32,9 +32,14 @@ def weeks_chart(trend: ServiceTrend) -> str:
         labels[bottom] = wording.against(1 - scale, trend.objective)
     elements = [svg_text(left - 6, y + 4, text, "end") for y, text in labels.items()]
     for number, week in enumerate(trend.weeks):
-        x, lost = left + number * step, 1 - (1.0 if week.ratio is None else week.ratio)
-        colour = _EMPTY if week.ratio is None else _BAD if week.ratio < trend.objective else _GOOD
-        tooltip = f"{week.week}: {'no data' if week.ratio is None else wording.against(week.ratio, trend.objective)}"
+        x, lost = left + number * step, 1 - (1.0 if week.headline is None else week.headline)
+        colour = _EMPTY if week.headline is None else _BAD if week.has_missed(trend.objective) else _GOOD
+        tooltip = (
+            f"{week.week}: {'no data' if week.headline is None else wording.against(week.headline, trend.objective)}"
+        )
+        if week.downtime_seconds:
+            tooltip += f", down {trend_wording.downtime(week.downtime_seconds)}"
+        tooltip += " (estimated)" * week.uptime_estimated
         elements.append(
             f'<rect x="{x + step * 0.15:.1f}" y="{top}" width="{step * 0.7:.1f}" height="{max(2, (bottom - top) * lost / scale):.1f}"'
             f' fill="{colour}"><title>{tooltip}</title></rect>'
@@ -42,7 +47,7 @@ def weeks_chart(trend: ServiceTrend) -> str:
         if (len(trend.weeks) - 1 - number) % ceil(len(trend.weeks) / _MAX_WEEK_LABELS) == 0:
             elements.append(svg_text(x + step / 2, _HEIGHT - 3, week.week[5:], "middle"))
     elements.append(f'<path d="M{left} {line:.1f}H{_WIDTH}" stroke="#7d858e" stroke-dasharray="4 3"/>')
-    return _svg("Availability by week", elements)
+    return _svg("Uptime by week" if trend.has_uptime else "Availability by week", elements)
 
 
 def hours_chart(trend: ServiceTrend) -> str:
@@ -60,7 +65,7 @@ def hours_chart(trend: ServiceTrend) -> str:
         f"<title>{hour.weekday} {hour.hour:02d}:00: {hour.bad:,} failed, in {wording.counted(hour.weeks, 'week')}</title></rect>"
         for hour in trend.hours
     ]
-    return _svg("Failed requests by hour of the week", elements)
+    return _svg(f"Failed {trend_wording.unit(trend)}s by hour of the week", elements)
 
 
 def _svg(label: str, elements: list[str]) -> str:

@@ -9,7 +9,10 @@ WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WeekTrend:
-    """One ISO week of a service. ``ratio`` is None without requests; ``pages`` and ``blips`` if they are not known."""
+    """One ISO week of a service. ``ratio`` is None without requests; ``pages`` and ``blips`` if they are not known.
+
+    The fields from ``uptime`` on are those of :class:`cfa.services.uptime.Uptime`, if the service has an uptime.
+    """
 
     service: str
     week: str
@@ -19,6 +22,24 @@ class WeekTrend:
     ratio: float | None
     pages: int | None
     blips: int | None
+    uptime: float | None = None
+    downtime_seconds: float | None = None
+    watched_seconds: float | None = None
+    uptime_estimated: bool = False
+    uptime_verdict: str | None = None
+    downtime_allowed_seconds: float | None = None
+    downtime_budget_remaining: float | None = None
+
+    @property
+    def headline(self) -> float | None:
+        """The uptime or, for a service that has none, the share of good requests."""
+        return self.uptime if self.uptime_verdict else self.ratio
+
+    def has_missed(self, objective: float) -> bool:
+        """Return whether the week has missed the objective."""
+        if self.uptime_verdict:
+            return self.uptime_verdict == "missed"
+        return self.ratio is not None and self.ratio < objective
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,6 +117,8 @@ class ServiceTrend:
     """The trends of one service, counted by one ``source``. ``hours`` lists the hours with failures, worst first.
 
     ``blips``, ``response`` and ``page_after`` are None if incidents are not known, the last also without checks.
+    ``budget`` and ``blips`` count requests. With ``has_uptime``, people see ``downtime_budget`` and ``downtime_blips``,
+    which count time. A ``removed`` service was probed, and is no longer configured.
     """
 
     service: str
@@ -111,13 +134,32 @@ class ServiceTrend:
     blips: BlipCost | None
     response: ResponseTimes | None
     page_after: PageAfterAdvice | None
+    removed: bool = False
+    has_uptime: bool = False
+    uptime: float | None = None
+    downtime_seconds: float | None = None
+    watched_seconds: float | None = None
+    uptime_estimated: bool = False
+    downtime_budget: BudgetForecast | None = None
+    downtime_blips: BlipCost | None = None
+
+    @property
+    def headline(self) -> float | None:
+        """The uptime or, for a service that has none, the share of good requests."""
+        return self.uptime if self.has_uptime else self.ratio
+
+    @property
+    def shown_budget(self) -> BudgetForecast:
+        """The one budget that people see."""
+        return self.downtime_budget or self.budget
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Trends:
     """The trends of all services from ``start`` to ``until``, worst first. Weeks before the first data are left out.
 
-    ``response`` is that of all services together, in which a page about several of them counts once.
+    Removed services come last. ``response`` is that of all services together, in which a page about several
+    of them counts once.
     """
 
     start: int

@@ -9,8 +9,9 @@ from zoneinfo import ZoneInfo
 from cfa.detectors.checks.history import SHORT_OUTAGE_SECONDS
 from cfa.reports.trend_counts import DAY_SECONDS
 from cfa.reports.trend_model import WEEKDAYS, BlipCost, Durations, ResponseTimes, ServiceTrend, Trends
-from cfa.reports.wording import budget, counted
+from cfa.reports.wording import against, budget, counted
 from fivenines_core.model.formatting import budget_percent, duration, join_names, percent
+from fivenines_core.model.inventory import BUDGET_SECONDS
 
 MAX_NAMED_HOURS = 3
 NO_INCIDENTS = "Blips and pages are not known: they are kept by the alarm engine."
@@ -33,21 +34,55 @@ def span(trends: Trends) -> str:
     )
 
 
+def headline(trend: ServiceTrend) -> str:
+    """Return text such as ``99.83 % uptime (estimated), down 17 min 10 s``."""
+    figure = against(trend.headline, trend.objective)
+    if not trend.has_uptime:
+        return f"{figure} available"
+    if trend.downtime_seconds is None:
+        return "uptime not known"
+    down = f"down {downtime(trend.downtime_seconds)}" if trend.downtime_seconds else "no downtime"
+    return f"{figure} uptime{' (estimated)' * trend.uptime_estimated}, {down}"
+
+
+def downtime(seconds: float | None) -> str:
+    """Format a downtime, which may be unknown."""
+    return "–" if seconds is None else "under 1 s" if 0 < seconds < 1 else duration(seconds)
+
+
+def budget_left(trend: ServiceTrend) -> str:
+    """Return text such as ``26 min 2 s left`` or ``3 min over``; a percentage for a service without an uptime."""
+    left = trend.shown_budget.left
+    if left is None or not trend.has_uptime:
+        return budget(left)
+    return f"{downtime(abs(left) * (1 - trend.objective) * BUDGET_SECONDS)} {'over' if left < 0 else 'left'}"
+
+
+def unit(trend: ServiceTrend) -> str:
+    """Name what a service's counts count."""
+    return "probe" if trend.has_uptime and trend.source == "canary" else "request"
+
+
 def facts(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
     """Yield a label and a text for everything that is known about a service."""
     yield "Error budget", forecast(trend, trends)
     yield "When it fails", recurring_hours(trend) or _worst_hour(trend)
     if trend.blips is not None:
-        yield "Blips", _blips(trend.blips)
+        yield "Blips", _blips(trend.downtime_blips or trend.blips)
     if trend.response is not None:
         yield from response_times(trend.response)
     if text := page_after(trend):
         yield "Useless pages", text
+    if trend.has_uptime:
+        share = against(trend.ratio, trend.objective)
+        yield f"{unit(trend).capitalize()}s", f"{share} of {counted(trend.good + trend.bad, unit(trend))} succeeded."
 
 
 def warnings(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
     """Yield those of the facts that call for action."""
-    if trend.budget.state in ("runs_out", "spent"):
+    if trend.removed:
+        return
+    if trend.shown_budget.state in ("runs_out", "spent"):
         yield "Error budget", forecast(trend, trends)
     if text := recurring_hours(trend):
         yield "When it fails", text
@@ -57,14 +92,18 @@ def warnings(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
 
 def forecast(trend: ServiceTrend, trends: Trends) -> str:
     """Say how much of the error budget is left, and for how long."""
-    outlook = trend.budget
+    outlook = trend.shown_budget
     if outlook.left is None:
         return "None: the objective is 100 %." if trend.objective == 1 else "Not known: no data in the last 30 days."
-    left = budget(outlook.left).capitalize()
+    left = budget_left(trend).capitalize()
+    if trend.has_uptime:
+        left += (
+            f"{' of' * (outlook.left >= 0)} the {duration((1 - trend.objective) * BUDGET_SECONDS)} allowed in 30 days"
+        )
     if outlook.recovers_at is not None:
         return f"{left}. Available again by {date(outlook.recovers_at, trends)} if nothing else fails."
     if outlook.runs_out_at is not None:
-        days = counted(ceil((outlook.runs_out_at - trends.until) / DAY_SECONDS), "day")
+        days = counted(max(1, ceil((outlook.runs_out_at - trends.until) / DAY_SECONDS)), "day")
         return (
             f"{left}. At the rate of the last 7 days it runs out within {days}, on {date(outlook.runs_out_at, trends)}."
         )
@@ -91,7 +130,7 @@ def recurring_hours(trend: ServiceTrend) -> str:
 
 def _worst_hour(trend: ServiceTrend) -> str:
     if not trend.hours:
-        return "No request failed."
+        return f"No {unit(trend)} failed."
     worst = trend.hours[0]
     return f"No recurring hour. Worst: {worst.weekday} {_hour(worst.hour)} ({percent(worst.bad / trend.bad)} of its failures)."
 

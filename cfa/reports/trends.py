@@ -12,6 +12,8 @@ from cfa.reports.summary import ObjectiveOf
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import WEEKDAYS, FailingHour, ServiceTrend, Trends, WeekTrend
 from cfa.reports.trend_outages import OutageTrends
+from cfa.reports.trend_uptime import with_uptime
+from cfa.services.book import UptimeBook
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory, MonitoredService
 
@@ -24,6 +26,8 @@ def build_trends(
     inventory: Inventory,
     objective_of: ObjectiveOf,
     only: Collection[str | None] | None = None,
+    *,
+    book: UptimeBook | None = None,
 ) -> Trends:
     """Return the trends of the services with requests, or ``only`` of some. ``incidents`` is None if they are unknown."""
     rows = {service: row for service, row in counts.preferred_rows().items() if only is None or service in only}
@@ -52,17 +56,27 @@ def build_trends(
                 blips=outages.blip_cost(name) if outages else None,
                 response=outages.response_times(name) if outages else None,
                 page_after=outages.advise(monitored) if outages and monitored.checks else None,
+                removed=bool(service and inventory.services) and source == "canary" and name not in inventory.services,
             )
         )
-    services.sort(key=lambda trend: (-(1 - (trend.ratio or 0.0)) / max(1 - trend.objective, 1e-12), trend.service))
+    if book is not None:
+        timed = rows.keys() & book.services()
+        services = [
+            with_uptime(each, book, weeks, counts.until) if each.service in timed else each for each in services
+        ]
     return Trends(
         start=weeks[0].start,
         until=counts.until,
         time_zone=weeks[0].zone,
         weeks=tuple(week.name for week in weeks),
-        services=tuple(services),
+        services=tuple(sorted(services, key=_rank)),
         response=outages.response_times(None) if outages else None,
     )
+
+
+def _rank(trend: ServiceTrend) -> tuple[bool, float, str]:
+    lost = 0.0 if trend.headline is None else 1 - trend.headline
+    return trend.removed, -lost / max(1 - trend.objective, 1e-12), trend.service
 
 
 def _build_weeks(service: str, counts: TrendCounts, row: int, outages: OutageTrends | None) -> tuple[WeekTrend, ...]:

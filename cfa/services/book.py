@@ -6,6 +6,7 @@ from math import ceil, inf
 import msgspec
 
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.detectors.rules.job_tally import RunTally
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.snapshot_schedule import REST_SECONDS
 from cfa.services.estimate import CHECKS, TABLE_PROBES, IntervalShares, LedgerShares
@@ -29,13 +30,19 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
     outages: dict[str, dict[str, RecordedOutage]] = {}
     windows: Sequence[PlannedWork] = ()
+    job_runs: dict[str, RunTally] = {}
 
     @classmethod
     def of(cls, evaluator: EvaluatorState, since: float, windows: Sequence[PlannedWork] = ()) -> "UptimeRecord":
         """Return a view of what an evaluator has in memory."""
         recorder = evaluator.checks.recorder
-        record = cls(since=since, watched=recorder.watched, outages=recorder.outages, windows=windows)
+        runs = {name: job.state.tally for name, job in evaluator.jobs.jobs.items()}
+        record = cls(since=since, watched=recorder.watched, outages=recorder.outages, windows=windows, job_runs=runs)
         return record.with_outages(evaluator.checks.open_outages())
+
+    def runs_between(self, job: str, start: float, end: float) -> tuple[int, int] | None:
+        """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""
+        return self.job_runs[job].between(start, end) if job in self.job_runs else None
 
     def with_outages(self, outages: Iterable[RecordedOutage]) -> "UptimeRecord":
         """Return it with further outages. Those that it has already stay as they are."""

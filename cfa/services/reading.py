@@ -9,6 +9,7 @@ from pathlib import Path
 import msgspec
 
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.detectors.rules.job_tally import RunTally
 from cfa.engine.state.action_rows import read_actions
 from cfa.engine.state.outage_rows import read_outages
 from cfa.incidents.maintenance import MaintenanceLog
@@ -61,8 +62,29 @@ class _StoredChecks(msgspec.Struct):
     open_outages: list[RecordedOutage] = []
 
 
+class _StoredJob(msgspec.Struct):
+    pings: int = 0
+    tally: RunTally = msgspec.field(default_factory=RunTally)
+
+
+class _StoredJobs(msgspec.Struct):
+    jobs: dict[str, _StoredJob] = {}
+
+
 class _StoredSnapshot(msgspec.Struct):
     checks: _StoredChecks = msgspec.field(default_factory=_StoredChecks)
+    jobs: _StoredJobs = msgspec.field(default_factory=_StoredJobs)
+
+
+def _read_job_runs(database: sqlite3.Connection, jobs: dict[str, _StoredJob]) -> dict[str, RunTally]:
+    """Return the runs of a snapshot's jobs, with the pings that were stored after it."""
+    runs = {name: job.tally for name, job in jobs.items()}
+    if database.execute("SELECT 1 FROM sqlite_master WHERE name = 'jobs'").fetchone():
+        for name, body in database.execute("SELECT service, body FROM jobs"):
+            with contextlib.suppress(msgspec.DecodeError):  # as in the engine, the snapshot stands in for a damaged row
+                if (job := msgspec.json.decode(body, type=_StoredJob)).pings > jobs.get(name, _StoredJob()).pings:
+                    runs[name] = job.tally
+    return runs
 
 
 def read_record(path: Path, region: str, since: float, now: float) -> UptimeRecord:
@@ -72,10 +94,10 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
         with contextlib.closing(connect_read_only(path)) as database:
             row = database.execute("SELECT judgement FROM snapshots ORDER BY number DESC LIMIT 1").fetchone()
             stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
-            outages = read_outages(database, since)
+            outages, runs = read_outages(database, since), _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error
     windows = excluded_windows(maintenance.windows(since, now), region)
-    record = UptimeRecord(since=since, watched=stored.checks.watched, windows=windows)
+    record = UptimeRecord(since=since, watched=stored.checks.watched, windows=windows, job_runs=runs)
     return record.with_outages(outages).with_outages(stored.checks.open_outages)

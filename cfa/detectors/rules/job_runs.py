@@ -61,18 +61,19 @@ class Runs(msgspec.Struct, kw_only=True):
         """The start of the oldest open run."""
         return next((run.started_at for run in self.open.values()), None)
 
-    def start(self, run_id: str, at: float) -> None:
-        """Open a run, unless it is open already or has just ended."""
+    def start(self, run_id: str, at: float) -> bool:
+        """Open a run, unless it is open already or has just ended. Return whether it was opened."""
         if run_id == NO_ID:
             self.open.pop(NO_ID, None)
         self.logged.pop(NO_ID, None)
         has_just_ended = run_id in self.ended_at and at - self.ended_at[run_id] <= LATE_START_SECONDS
-        if run_id not in self.open and not has_just_ended:
+        if is_new := run_id not in self.open and not has_just_ended:
             self.open[run_id] = Run(started_at=at, output=self.logged.pop(run_id, ""))
+        return is_new
 
     def log(self, ping: Ping) -> None:
         """Keep a run's latest output."""
-        run_id = self._id_of(ping)
+        run_id = self.id_of(ping)
         if run_id in self.open:
             self.open[run_id].output = ping.output or self.open[run_id].output
         elif ping.output:
@@ -80,7 +81,7 @@ class Runs(msgspec.Struct, kw_only=True):
 
     def end(self, ping: Ping, at: float) -> tuple[float | None, str]:
         """Close a run, and return its start, if that is known, and its output."""
-        run_id = self._id_of(ping)
+        run_id = self.id_of(ping)
         run, hung, logged = self.open.pop(run_id, None), self.hung.pop(run_id, None), self.logged.pop(run_id, "")
         if run_id != NO_ID:
             _remember(self.ended_at, run_id, at)
@@ -95,7 +96,7 @@ class Runs(msgspec.Struct, kw_only=True):
         """Return whether a run that has just ended is known to have started before one that failed."""
         return (started_at or self.started_at.get(ping.run_id or NO_ID, self.failed_start)) < self.failed_start
 
-    def _id_of(self, ping: Ping) -> str:
+    def id_of(self, ping: Ping) -> str:
         """Return the id of a ping's run. Without one, it is the only run that the ping can be about."""
         candidates = self.open or self.hung
         is_unambiguous = len(candidates) == 1 and NO_ID not in self.hung

@@ -12,6 +12,7 @@ import msgspec
 from cfa.detectors.rules.job_runs import (
     END_MAY_BE_LOST,
     FAILED,
+    LATE_START_SECONDS,
     MAX_RUNS,
     MISSED,
     NEVER_PINGED,
@@ -21,7 +22,9 @@ from cfa.detectors.rules.job_runs import (
     Run,
     Runs,
 )
+from cfa.detectors.rules.job_tally import HALF_DAY_SECONDS, RunTally
 from cfa.incidents.incident import Span
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
@@ -68,6 +71,7 @@ class JobState(msgspec.Struct, kw_only=True):
     off_until: float | None = None
     listened_periods: float = 0.0
     healthy: list[Span] = []
+    tally: RunTally = msgspec.field(default_factory=RunTally)
 
 
 def read_job_state(stored: dict[str, Any]) -> JobState:
@@ -83,7 +87,10 @@ def read_job_state(stored: dict[str, Any]) -> JobState:
 
 
 class JobStatus(NamedTuple):
-    """A job as the API shows it. ``started_at`` is of its oldest open run; ``pages_at`` is None while it fails."""
+    """A job as the API shows it. ``started_at`` is of its oldest open run; ``pages_at`` is None while it fails.
+
+    ``runs_on_time`` and ``runs`` count today and the 29 days before; they are None if no run is recorded.
+    """
 
     state: JobCondition
     schedule: str
@@ -94,13 +101,15 @@ class JobStatus(NamedTuple):
     started_at: float | None
     next_due_at: float
     pages_at: float | None
+    runs_on_time: int | None = None
+    runs: int | None = None
 
 
 class Job:
     """The state machine of one job."""
 
-    def __init__(self, schedule: JobSchedule, state: JobState) -> None:
-        self.schedule, self.state = schedule, state
+    def __init__(self, schedule: JobSchedule, state: JobState, time_zone: str) -> None:
+        self.schedule, self.state, state.tally.zone = schedule, state, time_zone
         self.due_at = schedule.next_due(state.counted_from)
 
     @property
@@ -130,17 +139,20 @@ class Job:
         state = self.state
         state.pings, state.last_ping_at = state.pings + 1, at
         if ping.kind == "start":
-            state.runs.start(ping.run_id or NO_ID, at)
+            if state.runs.start(ping.run_id or NO_ID, at):
+                state.tally.start(ping.run_id or NO_ID, at)
             if len(state.runs.open) > MAX_RUNS:
-                self._fail(state.runs.time_out_oldest(at, TOO_MANY_RUNS))
+                self._time_out_oldest(at, TOO_MANY_RUNS)
         elif ping.kind == "log":
             state.runs.log(ping)
         else:
             self._end_run(ping, at)
 
     def _end_run(self, ping: Ping, at: float) -> None:
-        state = self.state
+        state, run_id, is_repeat = self.state, self.state.runs.id_of(ping), self._is_repeat(ping, at)
         started_at, output = state.runs.end(ping, at)
+        if started_at or not is_repeat:
+            state.tally.end(run_id, started_at or at, at, has_succeeded=ping.kind != "fail")
         state.last_run_seconds = None if started_at is None else at - started_at
         if ping.kind == "fail":
             self._fail(JobFailure(reason=FAILED, at=at, since=at, exit_status=ping.exit_status, output=output))
@@ -154,6 +166,15 @@ class Job:
         elif not at < state.counted_from <= at + EARLY_SECONDS:  # a further ping does not undo an early run
             self._count_from(at)
         state.last_end_at, state.is_reported, state.listened_periods = at, True, 0.0
+
+    def _is_repeat(self, ping: Ping, at: float) -> bool:
+        """Return whether an end without a start only repeats that of a run which has just ended."""
+        state = self.state
+        ended_at = state.runs.ended_at.get(ping.run_id) if ping.run_id else state.last_end_at
+        if ended_at is None or at - ended_at > LATE_START_SECONDS:
+            return False
+        has_same_outcome = (ping.kind == "fail") != (state.last_success_at == ended_at)
+        return bool(ping.run_id) or (has_same_outcome and at - state.tally.ended_at < self.due_at - at)
 
     def _is_early_run(self, at: float) -> bool:
         """Return whether a run that began ``at`` is the one that is due, and not a late or repeated previous one."""
@@ -197,7 +218,7 @@ class Job:
             self._count_from(at)
         is_catching_up = at < state.catch_up_until
         while not is_catching_up and runs.oldest_start is not None and at >= runs.oldest_start + grace:
-            self._fail(runs.time_out_oldest(at))
+            self._time_out_oldest(at)
         if at >= self.due_at + grace and (state.off_until or not is_catching_up):
             if not self._excuse():
                 self._miss_beat(at)
@@ -206,11 +227,13 @@ class Job:
             self._recover(at)
 
     def _miss_beat(self, at: float) -> None:
-        state = self.state
+        state, next_due_at = self.state, self.schedule.next_due(self.due_at)
+        early_seconds = EARLY_SECONDS if self.schedule.cron else self.schedule.grace_seconds
+        state.tally.miss(self.due_at, list(state.runs.open), next_due_at - min(early_seconds, (next_due_at - at) / 2))
         if state.failure is not None:  # an earlier failure says more than the silence that follows it
             return
         if state.runs.open:
-            self._fail(state.runs.time_out_oldest(at))
+            self._time_out_oldest(at)
         else:
             self._fail(JobFailure(reason=MISSED if state.pings else NEVER_PINGED, at=at, since=self.due_at))
 
@@ -229,12 +252,18 @@ class Job:
             self.state.failure, self.state.runs.hung, self.state.listened_periods = None, {}, 0.0
             self._count_from(at)
 
+    def _time_out_oldest(self, at: float, note: str | None = None) -> None:
+        run_id, run = next(iter(self.state.runs.open.items()))
+        self.state.tally.time_out(run_id, run.started_at)
+        self._fail(self.state.runs.time_out_oldest(at, note))
+
     def _fail(self, failure: JobFailure) -> None:
         self.state.failure, self.state.is_confirmed = failure, False
 
     def _count_from(self, at: float) -> None:
         self.state.counted_from, self.state.off_seconds, self.state.off_until = at, 0.0, None
         self.due_at, self.state.is_reported = self.schedule.next_due(at), False
+        self.state.tally.is_beat_counted = False
 
     def healthy_spans(self, at: float) -> list[Span]:
         """Return the times in which the job is known to have worked. The last one lasts until ``at`` if it still does."""
@@ -244,6 +273,7 @@ class Job:
     def status(self, at: float) -> JobStatus:
         """Return the job's state and times."""
         state = self.state
+        on_time, runs = state.tally.between(at - BUDGET_SECONDS + HALF_DAY_SECONDS, at + 1) or (None, None)
         return JobStatus(
             state=self._condition(at),
             schedule=self.schedule.description,
@@ -254,6 +284,8 @@ class Job:
             started_at=state.runs.oldest_start,
             next_due_at=self.due_at,
             pages_at=None if self.failure else max(self.deadline, state.catch_up_until),
+            runs_on_time=on_time,
+            runs=runs,
         )
 
     def _condition(self, at: float) -> JobCondition:

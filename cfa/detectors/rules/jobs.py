@@ -88,7 +88,7 @@ class JobDetector:
 
     def _job(self, service: str, at: float) -> Job:
         if service not in self.jobs:
-            self.jobs[service] = Job(self._schedules[service], JobState(counted_from=at))
+            self.jobs[service] = Job(self._schedules[service], JobState(counted_from=at), self._inventory.time_zone)
         return self.jobs[service]
 
     def _follow(self, service: str, at: float) -> list[IncidentEvent]:
@@ -221,4 +221,4 @@ class JobDetector:
         """Restore the states of configured jobs that include more pings than the current ones."""
         for name, state in states.items():
             if name in self._schedules and (name not in self.jobs or state.pings > self.jobs[name].state.pings):
-                self.jobs[name] = Job(self._schedules[name], state)
+                self.jobs[name] = Job(self._schedules[name], state, self._inventory.time_zone)
