@@ -16,6 +16,7 @@ from benchmarks.figures import Result
 from cfa.config import CfaConfig
 from cfa.config.report import FORMATS, ReportConfig
 from cfa.reports.job_process import run_in_child
+from cfa.reports.order import Order
 from cfa.reports.period import Period
 from collector import process
 from collector.bulk.admission import AdmissionLimits
@@ -54,7 +55,7 @@ async def measure(folder: Path, week: Period) -> dict[str, float]:
     await asyncio.wait_for(ready.wait(), 120)
     config = CfaConfig(collector=url, counters_feed=url, report=ReportConfig(formats=FORMATS))
     before = os.times()
-    await run_in_child("publish", config, week, [], time.time(), folder / week.name)
+    await run_in_child("publish", Order(config, config.default_report, week, time.time(), []), folder / week.name)
     after = os.times()
     collector.cancel()
     await asyncio.gather(collector, return_exceptions=True)

@@ -18,8 +18,10 @@ from benchmarks.figures import Result
 from benchmarks.trends import END, SERVICES
 from cfa.reports.compute import incidents_needed_from
 from cfa.reports.job_process import run_in_child
+from cfa.reports.order import Order
 from cfa.reports.period import Period
 from cfa.reports.stored_incidents import read_incidents
+from cfa.services.reading import read_record
 from collector import process
 from fivenines.config import load
 from tests.ports import free_port
@@ -44,7 +46,10 @@ async def publish(folder: Path) -> dict[str, float]:
             week.end,
             titled_from=week.start,
         )
-        await run_in_child("publish", engine, week, incidents, NOW, folder / week.name)
+        record = read_record(state / "cfa" / "cfa.sqlite", engine.region, incidents_needed_from(week, NOW), NOW)
+        await run_in_child(
+            "publish", Order(engine, engine.default_report, week, NOW, incidents, record), folder / week.name
+        )
         after, busy_kib = os.times(), resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     await collector.close()
     report = json.loads((folder / week.name / f"fivenines-{week.name}.json").read_bytes())

@@ -1,7 +1,7 @@
 """Entry point of the alarm engine process: :func:`build` wires its components, :func:`run` serves them (shell).
 
 The main loop evaluates the feed, the collector's ordered stream of results. Notification delivery, mitigation, fire
-drills and weekly reports run beside it as background tasks.
+drills and scheduled reports run beside it as background tasks.
 """
 
 import asyncio
@@ -52,7 +52,7 @@ from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.notification import LOG
-from cfa.reports.weekly import WeeklyReports
+from cfa.reports.weekly import ScheduledReports
 from cfa.services.live import LiveUptime
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.data_folder import data_folder
@@ -213,7 +213,7 @@ async def build(
         jobs |= {"tickets": partial(background.report_failures, committer), "fire-drills": drills.run}
         jobs |= ports.troubles(engine, store, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, store, ports.clock)
-        jobs["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
+        jobs["weekly-report"] = ScheduledReports(config, store, uptime.record, ports.clock, permit).run
         jobs |= await _wire_counters(config, store, stack, engine, (app.router, registry))
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)

@@ -1,4 +1,4 @@
-"""HTTP endpoints for weekly availability reports: compute one on demand, or fetch those already written (shell)."""
+"""HTTP endpoints for availability reports: compute one on demand, or fetch those already written (shell)."""
 
 import asyncio
 from collections.abc import Callable
@@ -10,9 +10,9 @@ from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.delivery.time_to_page import summary
 from cfa.engine.state.database import StateStore
-from cfa.reports.compute import incidents_needed_from
-from cfa.reports.edition import list_editions, media_type
+from cfa.reports.edition import edition_name, list_editions, media_type
 from cfa.reports.job_process import ReportFailed, run_in_child
+from cfa.reports.order import Order, with_engine_state
 from cfa.reports.period import Period
 from cfa.reports.schedule import next_due_at
 from cfa.reports.stored_incidents import load_incidents
@@ -33,6 +33,7 @@ class ReportsApi:
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the report routes to ``router``."""
         router.add_get("/v1/report", self._compute_report)
+        router.add_get("/v1/report/scheduled/{id}", self._compute_report)
         router.add_get("/v1/report/incidents", self._list_incidents)
         router.add_get("/v1/report/outages", self._get_record)
         router.add_get("/v1/reports", self._list_reports)
@@ -40,18 +41,23 @@ class ReportsApi:
 
     async def _compute_report(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of stored counts."""
+        wanted, scheduled = request.match_info.get("id"), {each.id: each for each in self._config.all_reports}
+        if (report := scheduled.get(wanted) if wanted else self._config.default_report) is None:
+            raise web.HTTPNotFound(
+                text="the running configuration has no such report: apply it with `fivenines reload`"
+            )
         try:
-            period = Period.parse(request.query.get("week", ""), self._config.report_zone)
+            period = Period.parse(request.query.get("week", ""), report.time_zone)
         except ValueError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
         if self._computing.locked():
             raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
         async with self._computing:
-            store, since = self._store, incidents_needed_from(period, self._clock())
-            incidents = await load_incidents(store, self._config.inventory, since, period.end, titled_from=period.start)
+            store, order = self._store, Order(self._config, report, period, self._clock())
+            order = await with_engine_state(order, store, self._uptime.record)
             extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
             try:
-                body = await run_in_child("as_json", self._config, period, incidents, self._clock(), extra)
+                body = await run_in_child("as_json", order, {} if report.content else extra)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
         return web.Response(body=body, content_type="application/json")
@@ -70,14 +76,14 @@ class ReportsApi:
             return json_response(await self._uptime.record(parse_timestamp(request, "since", 0.0)))
 
     async def _list_reports(self, _: web.Request) -> web.Response:
-        schedule, reports = self._config.report, await asyncio.to_thread(list_editions, self._config.reports_dir)
-        return json_response({"next_at": schedule and next_due_at(schedule, self._clock()), "reports": reports})
+        next_at = min((next_due_at(report, self._clock()) for report in self._config.all_reports), default=None)
+        editions = await asyncio.to_thread(list_editions, self._config.reports_dir)
+        return json_response({"next_at": next_at, "reports": editions})
 
     async def _get_file(self, request: web.Request) -> web.FileResponse:
         period, name, root = request.match_info["period"], request.match_info["file"], self._config.reports_dir
-        if not any(
-            edition.period == period and name in edition.files
-            for edition in await asyncio.to_thread(list_editions, root)
-        ):
-            raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")
-        return web.FileResponse(root / period / name, headers={"Content-Type": media_type(name)})
+        for edition in await asyncio.to_thread(list_editions, root):
+            if edition.period == period and name in edition.files:
+                path = root / edition_name(period, edition.key) / name
+                return web.FileResponse(path, headers={"Content-Type": media_type(name)})
+        raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")

@@ -203,6 +203,9 @@ class CfaConfig(Frozen):
     report: ReportConfig | None = Field(
         None, description="The settings of the weekly report. They are filled in from the top-level `report` section."
     )
+    reports: tuple[ReportConfig, ...] = Field(
+        (), description="Several reports. They are filled in from the top-level `report` section if that is a list."
+    )
     heartbeat: Heartbeat | None = None
     pair: Pair | None = Field(
         None,
@@ -264,6 +267,11 @@ class CfaConfig(Frozen):
             return schedule
         return schedule.model_copy(update={"time_zone": info.data.get("time_zone", "UTC")})
 
+    @field_validator("reports")
+    @classmethod
+    def _inherit_time_zones(cls, reports: tuple[Frozen, ...], info: ValidationInfo) -> tuple[Frozen | None, ...]:
+        return tuple(cls._inherit_time_zone(report, info) for report in reports)
+
     @model_validator(mode="after")
     def _check_destination_names(self) -> Self:
         check_names(self.destinations, self.routes, self.escalations)
@@ -297,13 +305,26 @@ class CfaConfig(Frozen):
         return tuple(dict.fromkeys((*self.services, *self.jobs)))
 
     @property
+    def all_reports(self) -> tuple[ReportConfig, ...]:
+        """Every scheduled report."""
+        return (*self.reports, self.report) if self.report else self.reports
+
+    @property
+    def default_report(self) -> ReportConfig:
+        """The report on demand if none is chosen. It is never limited, and has no title and no receivers."""
+        unlimited = sorted((each for each in self.all_reports if not each.content), key=lambda each: each.id != "week")
+        if not unlimited:
+            return ReportConfig(time_zone=self.time_zone)
+        return unlimited[0].model_copy(update={"every": "monday", "title": "", "to": ()})
+
+    @property
     def report_zone(self) -> str:
-        """The time zone of every report's weeks and days."""
-        return self.report.time_zone if self.report else self.time_zone
+        """The time zone of the weeks and days in trends, and in the default report."""
+        return self.default_report.time_zone
 
     @property
     def reports_dir(self) -> Path:
-        """The folder that holds the weekly reports, one subfolder each."""
+        """The folder that holds the finished reports, one subfolder each."""
         return self.data_dir / "reports"
 
     @property

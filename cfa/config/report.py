@@ -1,7 +1,9 @@
-"""Settings for the weekly availability report: its schedule, formats and receivers."""
+"""Settings for the scheduled availability reports: their schedules, contents, formats and receivers."""
 
 import datetime as dt
+import hashlib
 import importlib.util
+import json
 import re
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self, get_args
@@ -17,13 +19,13 @@ WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", 
 _EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d))?\s*([ap]m)?)?")
 
 
-def parse_weekday_and_time(text: str) -> tuple[int, dt.time]:
-    """Parse ``monday 08:00`` or ``Fri at 5 pm`` into a weekday (Monday is 0) and a time. Raises ``ValueError``."""
+def parse_every(text: str) -> tuple[int | None, dt.time]:
+    """Parse ``Fri at 5 pm`` or ``month`` into a weekday (Monday is 0, a month has None) and a time."""
     if match := _EVERY.fullmatch(text.strip().lower()):
-        days, hour = [n for n, name in enumerate(WEEKDAYS) if name.startswith(match[1])], int(match[2] or 8)
-        if days and hour <= (12 if match[4] else 23):
-            return days[0], dt.time(hour % 12 + 12 * (match[4] == "pm") if match[4] else hour, int(match[3] or 0))
-    raise ValueError(f"write a weekday and a time, such as 'monday 08:00', not {text!r}")
+        day, hour = next((n for n, name in enumerate(WEEKDAYS) if name.startswith(match[1])), None), int(match[2] or 8)
+        if (day is not None or match[1] == "month") and hour <= (12 if match[4] else 23):
+            return day, dt.time(hour % 12 + 12 * (match[4] == "pm") if match[4] else hour, int(match[3] or 0))
+    raise ValueError(f"write a weekday and a time, such as 'monday 08:00', or 'month', not {text!r}")
 
 
 def _split_items(value: Any) -> Any:
@@ -70,10 +72,12 @@ class Receiver(Frozen):
 
 
 class Schedule(Frozen):
-    """The time at which last week's report is written, and its formats."""
+    """The time at which the report of the last week or month is written, and its form."""
 
     every: str = Field(
-        "monday 08:00", description="The weekday and time at which the report is written, such as monday 08:00."
+        "monday 08:00",
+        description="The weekday and time at which last week's report is written, such as monday 08:00. "
+        "With month, or month 09:30, last month's report is written on the first day of each month.",
     )
     time_zone: TimeZone = Field(
         "UTC",
@@ -87,11 +91,21 @@ class Schedule(Frozen):
             "the pdf extra is installed.",
         )
     )
+    title: str = Field("", max_length=100, description="The report's heading, which also begins the mail's subject.")
+    public: bool = Field(
+        False,
+        description="Set this for a report to customers. It then holds no note, response, address or other service.",
+    )
+
+    @property
+    def unit(self) -> Literal["week", "month"]:
+        """The period that one edition covers."""
+        return "month" if parse_every(self.every)[0] is None else "week"
 
     @field_validator("every")
     @classmethod
     def _check_every(cls, text: str) -> str:
-        parse_weekday_and_time(text)
+        parse_every(text)
         return text
 
     @field_validator("formats")
@@ -103,7 +117,7 @@ class Schedule(Frozen):
 
 
 class ReportConfig(Schedule):
-    """The weekly report. The console lists it whether or not it has receivers."""
+    """One scheduled report. The console lists it whether or not it has receivers."""
 
     to: tuple[Receiver, ...] = ()
     services: tuple[str, ...] = Field(
@@ -111,3 +125,26 @@ class ReportConfig(Schedule):
         description="The services that the report lists even if they have no data. This is filled in from the "
         "top-level `services` section.",
     )
+    only: tuple[str, ...] = Field(
+        (), description="The services to which the report is limited. This is filled in from the report's `services`."
+    )
+
+    @property
+    def content(self) -> str:
+        """A digest of what the readers may see; empty if that is everything."""
+        return _digest(self.public, *sorted(set(self.only))) if self.only or self.public else ""
+
+    @property
+    def key(self) -> str:
+        """The part of file names that sets this report apart from others; empty for the full one without a title."""
+        words = re.findall("[a-z0-9]+", self.title.lower()[:40])
+        return "-".join((*words, _digest(self.title, self.content))) if self.title or self.content else ""
+
+    @property
+    def id(self) -> str:
+        """The name that no other report of the configuration has."""
+        return f"{self.unit}-{self.key}".rstrip("-")
+
+
+def _digest(*values: object) -> str:
+    return hashlib.sha256(json.dumps(values).encode()).hexdigest()[:12]

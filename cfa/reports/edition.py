@@ -9,8 +9,10 @@ from pathlib import Path
 
 import msgspec
 
+from cfa.reports.period import Period
+
 DESCRIPTION_FILE, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
-KEPT_WEEKS = 57
+KEPT_WEEKS, KEPT_MONTHS = 57, 13
 """As many as the 400 days for which the counts and incidents are kept."""
 
 
@@ -21,6 +23,15 @@ class Edition(msgspec.Struct, frozen=True, kw_only=True):
     made_at: float
     headline: str
     files: list[str]
+    key: str = ""
+    title: str = ""
+    services: list[str] = []
+    public: bool = False
+
+
+def edition_name(period: str, key: str) -> str:
+    """Return the name of an edition's folder, which is also in the name of each of its files."""
+    return f"{period}-{key}" if key else period
 
 
 def read_edition(folder: Path) -> Edition | None:
@@ -34,13 +45,19 @@ def read_edition(folder: Path) -> Edition | None:
 
 def list_editions(root: Path) -> list[Edition]:
     """Return all complete editions under ``root``, newest first."""
-    return [edition for folder in sorted(root.glob("*"), reverse=True) if (edition := read_edition(folder))]
+    editions = [edition for folder in sorted(root.glob("*")) if (edition := read_edition(folder))]
+    return sorted(editions, key=lambda edition: -Period.parse(edition.period).end)
 
 
 def delete_old_editions(root: Path) -> None:
-    """Delete all but the newest :data:`KEPT_WEEKS` folders of weeks, complete or not."""
-    for folder in sorted(root.glob("[0-9][0-9][0-9][0-9]-W[0-9][0-9]"))[:-KEPT_WEEKS]:
-        shutil.rmtree(folder, ignore_errors=True)
+    """Delete the folders of all but the newest weeks and months, complete or not."""
+    for form, kept in (("0000-W00", KEPT_WEEKS), ("0000-00", KEPT_MONTHS)):
+        pattern = form.replace("0", "[0-9]")
+        folders = [*root.glob(pattern), *root.glob(f"{pattern}-*{'[0-9a-f]' * 12}")]
+        old = tuple(sorted({folder.name[: len(form)] for folder in folders})[:-kept])
+        for folder in folders:
+            if folder.name.startswith(old):
+                shutil.rmtree(folder, ignore_errors=True)
 
 
 def media_type(name: str) -> str:

@@ -10,64 +10,76 @@ import os
 import pickle
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import msgspec
 
-from cfa.config import CfaConfig
-from cfa.config.report import Receiver
+from cfa.config.report import Receiver, ReportConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.collectors import fetch_counters, open_collectors
-from cfa.reports.compute import compute_report
-from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, media_type
+from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, edition_name, media_type
 from cfa.reports.files import has_pdf, write_report
-from cfa.reports.incidents import ReportedIncident
 from cfa.reports.layout import one_line_summary
 from cfa.reports.model import Report
+from cfa.reports.order import Order
 from cfa.reports.page import render_mail_body
-from cfa.reports.period import Period
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
 NICENESS = 5
 
 
-async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float) -> Report:
+async def _load_and_compute(order: Order) -> Report:
     """Fetch the period's request counts from the configured collectors, and compute the report."""
-    counters = await fetch_counters(config, period.starts_until(now))
-    async with open_collectors(config) as ledgers:
-        return await compute_report(config, period, ledgers, incidents, now, counters=counters)
+    counters = await fetch_counters(order.config, order.period.starts_until(order.now))
+    async with open_collectors(order.config) as ledgers:
+        return await order.compute(ledgers, counters)
 
 
-def as_json(
-    config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float, extra_fields: dict[str, object]
-) -> None:
+def as_json(order: Order, extra_fields: dict[str, object]) -> None:
     """Print the report as JSON, with ``extra_fields`` added."""
-    report = asyncio.run(_load_and_compute(config, period, incidents, now))
+    report = asyncio.run(_load_and_compute(order))
     sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | extra_fields))
 
 
-def publish(config: CfaConfig, period: Period, incidents: list[ReportedIncident], now: float, folder: Path) -> None:
+def publish(order: Order, folder: Path) -> None:
     """Compute the report and save it in ``folder``."""
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
-    link = f"{config.console_url.rstrip('/')}/reports/{period.name}/fivenines-{period.name}.html"
-    save_edition(config, asyncio.run(_load_and_compute(config, period, incidents, now)), folder, link)
+    page = f"{order.period.name}/fivenines-{edition_name(order.period.name, order.report.key)}.html"
+    link = "" if order.report.public else f"{order.config.console_url.rstrip('/')}/reports/{page}"
+    save_edition(order.report, asyncio.run(_load_and_compute(order)), folder, link)
 
 
-def save_edition(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edition:
+def save_edition(settings: ReportConfig, report: Report, folder: Path, link: str = "") -> Edition:
     """Write an edition (one finished report) to ``folder``: its files, its mail bodies and finally their index."""
-    configured_formats = config.report.formats if config.report else ()
-    formats = ["html", *(configured_formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
-    make_folder(folder)
-    with tempfile.TemporaryDirectory() as drafts:
-        files = [path.name for path in write_report(report, formats, Path(drafts))]
-        copy(Path(drafts), files, Receiver(folder=folder))
+    formats = ["html", *(settings.formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
+    files = save_files(report, settings.key, formats, folder)
     for name, body in zip((MAIL_TEXT, MAIL_HTML), render_mail_body(report, link), strict=True):
         replace_durably(folder / name, [body.encode()])
-    edition = Edition(period=report.period, made_at=report.computed_at, headline=one_line_summary(report), files=files)
+    edition = Edition(
+        period=report.period,
+        made_at=report.computed_at,
+        headline=one_line_summary(report),
+        files=files,
+        key=settings.key,
+        title=settings.title,
+        services=list(settings.only),
+        public=settings.public,
+    )
     replace_durably(folder / DESCRIPTION_FILE, [msgspec.json.encode(edition)])
     return edition
+
+
+def save_files(report: Report, key: str, formats: Sequence[str], folder: Path) -> list[str]:
+    """Write the report's files and return their names, which hold ``key`` so that they replace no other report's."""
+    make_folder(folder)
+    names = []
+    with tempfile.TemporaryDirectory() as drafts:
+        for draft in write_report(report, formats, Path(drafts)):
+            names.append(draft.name.replace(report.period, edition_name(report.period, key), 1))
+            replace_durably(folder / names[-1], [draft.read_bytes()])
+    return names
 
 
 def copy(source: Path, files: list[str], to: Receiver) -> None:

@@ -50,6 +50,11 @@ class Period:
         return cls.parse(f"{dt.datetime.fromtimestamp(at, tz=ZoneInfo(zone)):%G-W%V}", zone)
 
     @classmethod
+    def month_of(cls, at: float, zone: str = "UTC") -> Self:
+        """Return the calendar month that contains ``at``."""
+        return cls.parse(f"{dt.datetime.fromtimestamp(at, tz=ZoneInfo(zone)):%Y-%m}", zone)
+
+    @classmethod
     def last_week(cls, now: float, zone: str = "UTC") -> Self:
         """Return the latest week whose intervals are all sealed."""
         return cls.week_of(cls.week_of(now - SEALED_SECONDS, zone).start - 1, zone)

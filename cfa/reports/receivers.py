@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cfa.config import CfaConfig
 from cfa.config.destinations import SmtpConfig
-from cfa.config.report import Receiver
+from cfa.config.report import Receiver, ReportConfig
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.reports.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
 from cfa.reports.job_process import run_in_child
@@ -18,23 +18,28 @@ MAX_ATTACHMENT_BYTES = 7_000_000
 """In base64, attachments of this size stay below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
 
 
-def list_receivers(config: CfaConfig) -> Iterator[tuple[Receiver, list[str]]]:
+def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Receiver, list[str]]]:
     """Yield each receiver with the names (mail addresses, bucket or folder) under which deliveries are recorded.
 
     Addresses that are configured without a mail server of their own are combined into one receiver, and get one mail.
+    The readers of a public report get a mail each, so that none learns of another.
     """
-    configured = config.report.to if config.report else ()
-    for receiver in configured:
-        if not receiver.addresses:
-            yield (
-                receiver,
-                list(receiver.smtp.recipients) if receiver.smtp else [receiver.bucket or f"{receiver.folder}/"],
-            )
-    if addresses := tuple(dict.fromkeys(address for receiver in configured for address in receiver.addresses)):
-        sender = f"fivenines@{addresses[0].rpartition('@')[2]}"
-        local = SmtpConfig(security="plain", sender=sender, recipients=addresses[:1])
-        server = next((destination.smtp for destination in config.destinations if destination.smtp), local)
-        yield Receiver(smtp=server.model_copy(update={"recipients": addresses})), list(addresses)
+
+    def groups(addresses: tuple[str, ...]) -> list[tuple[str, ...]]:
+        return [addresses] if addresses and not report.public else [(address,) for address in addresses]
+
+    for receiver in report.to:
+        if receiver.smtp:
+            yield from (_by_mail(receiver.smtp, group) for group in groups(receiver.smtp.recipients))
+        elif not receiver.addresses:
+            yield receiver, [receiver.bucket or f"{receiver.folder}/"]
+    for group in groups(tuple(dict.fromkeys(address for receiver in report.to for address in receiver.addresses))):
+        local = SmtpConfig(security="plain", sender=f"fivenines@{group[0].rpartition('@')[2]}", recipients=group[:1])
+        yield _by_mail(next((each.smtp for each in config.destinations if each.smtp), local), group)
+
+
+def _by_mail(server: SmtpConfig, addresses: tuple[str, ...]) -> tuple[Receiver, list[str]]:
+    return Receiver(smtp=server.model_copy(update={"recipients": addresses})), list(addresses)
 
 
 async def deliver(
@@ -63,8 +68,9 @@ def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) ->
 
     text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
     mail = new_message(smtp.sender, smtp.recipients, now)
-    mail["Subject"] = shorten(one_line(f"Availability {edition.period}: {edition.headline}"), MAX_SUBJECT_CHARS)
-    mail["Message-ID"] = message_id(smtp.sender, "\n".join((text, *smtp.recipients)))
+    subject = f"{edition.title or 'Availability'} {edition.period}: {edition.headline}"
+    mail["Subject"] = shorten(one_line(subject), MAX_SUBJECT_CHARS)
+    mail["Message-ID"] = message_id(smtp.sender, "\n".join((edition.key + text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
     attached, bytes_left = [], MAX_ATTACHMENT_BYTES
     for path in filter(None, (by_suffix.get(".pdf", by_suffix[".html"]), by_suffix.get(".xlsx"))):
@@ -72,7 +78,7 @@ def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) ->
             attached.append(path)
             bytes_left -= size
         else:
-            note = f"{path.name} is too large for a mail. The console has it."
+            note = f"{path.name} is too large for a mail.{'' if edition.public else ' The console has it.'}"
             text, html = f"{text}\n{note}\n", html.replace("</body>", f'<p align="center">{note}</p></body>')
     mail.set_content(text, cte="quoted-printable")
     mail.add_alternative(html, subtype="html", cte="quoted-printable")

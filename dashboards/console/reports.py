@@ -3,7 +3,7 @@
 from aiohttp import web
 
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
-from dashboards.console.payloads.history import Reports
+from dashboards.console.payloads.reports import Reports
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
 
 DOWNLOAD_SECONDS = 300.0

@@ -7,14 +7,15 @@ history is a copy of those ledgers as Parquet files, in a folder or in S3.
 import time
 
 from cfa.config import CfaConfig
-from cfa.reports.compute import compute_report
+from cfa.config.report import ReportConfig
 from cfa.reports.model import Report
+from cfa.reports.order import Order
 from cfa.reports.period import Period
 from collector.history.store import HistoryStore
 from fivenines.clients.records import Records
 
 
-async def build_history_report(config: CfaConfig, store: HistoryStore, week: str) -> Report:
-    """Build the report of a week or month; raise ValueError for a bad period, OSError for an unreadable history."""
+async def build_history_report(config: CfaConfig, store: HistoryStore, report: ReportConfig, period: Period) -> Report:
+    """Build a report, or raise ``OSError``. A history has no record of outages, so uptime is estimated."""
     async with Records(config, store).open_ledger() as ledger:
-        return await compute_report(config, Period.parse(week, config.report_zone), ledger, None, time.time())
+        return await Order(config, report, period, time.time()).compute(ledger)

@@ -35,6 +35,7 @@ from fivenines.config.location_doubts import unknown_locations, unreachable_quor
 from fivenines.config.misfits import misfit_settings
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
+from fivenines.config.report import report_problems
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines.config.source import Source
@@ -279,7 +280,8 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 
 
 def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
-    """Yield the problems that concern several services: contradictory renames, and too many of them."""
+    """Yield the problems that concern several services: contradictory renames, their reports, and too many of them."""
+    yield from (_error(*problem) for problem in report_problems(config.cfa, config.report))
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
     if problem := capacity_problem(config.canary, config.cfa.inventory):
@@ -308,7 +310,7 @@ def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
             yield _error(location, f"{error}, which are bounds of the histogram for request counters and DynamoDB")
 
 
-def _error(location: tuple[str, ...], message: str) -> dict[str, Any]:
+def _error(location: KeyPath, message: str) -> dict[str, Any]:
     return {"type": "value_error", "loc": location, "msg": message, "ctx": {"error": message}, "input": location[-1]}
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cfa.config.report import Receiver
+from cfa.config.report import Receiver, ReportConfig
 from cluster.config.topology import REGION_PORTS
 from fivenines.config import Config
 
@@ -77,7 +77,8 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
             folder.parent / "regions" / name / folder.name if folder and folder != _get(default, key) else folder
         )
     if config.cfa.report:
-        changes["cfa.report.to"] = tuple(_in_region_subfolder(receiver, name) for receiver in config.cfa.report.to)
+        changes["cfa.report"] = _regional_report(config.cfa.report, name)
+    changes["cfa.reports"] = tuple(_regional_report(report, name) for report in config.cfa.reports)
     for key, value in changes.items():
         config = _set(config, key, value)
     return config.with_inventory()
@@ -87,6 +88,10 @@ def _canary_ports(config: Config) -> dict[str, int]:
     zones = tuple(dict.fromkeys((*config.cluster.zones, *config.canary.zones)))
     canary = config.canary.model_copy(update={"zones": zones})
     return {zone: canary.admin_port(zone) for zone in zones}
+
+
+def _regional_report(report: ReportConfig, region: str) -> ReportConfig:
+    return report.model_copy(update={"to": tuple(_in_region_subfolder(receiver, region) for receiver in report.to)})
 
 
 def _in_region_subfolder(receiver: Receiver, region: str) -> Receiver:

@@ -1,12 +1,15 @@
-"""Parse the ``report`` shorthand (schedule and recipients of the weekly report) into ``cfa.report`` (pure)."""
+"""Parse the ``report`` shorthand (one report or a list) into ``cfa.report`` or ``cfa.reports``, and check it (pure)."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Annotated, Any
 
-from pydantic import BeforeValidator, Field
+from pydantic import BeforeValidator, Discriminator, Field, Tag
 
+from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
+from fivenines.config.misfits import unknown_service
 from fivenines.config.notify import Mail
+from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import expand_home
 
 
@@ -46,19 +49,47 @@ def _as_list(value: Any) -> Any:
 _To = Annotated[To, BeforeValidator(_expand_receiver)]
 
 
-class WeeklyReport(Schedule):
-    """The schedule and recipients of the weekly report (docs/guide/report.md)."""
+class ReportEntry(Schedule):
+    """The schedule, content and recipients of one report (docs/guide/report.md)."""
 
     to: Annotated[tuple[_To, ...], BeforeValidator(_as_list, json_schema_input_type=str | To | list[str | To])] = Field(
         (),
         description="The mail addresses, folders or s3://BUCKET/PREFIX locations that receive the report. If "
         "empty, the report is only listed in the console.",
     )
+    services: Annotated[tuple[str, ...], Field(min_length=1)] | None = Field(
+        None, description="The services to which the report is limited. By default, it has all."
+    )
 
     def settings(self, services: Iterable[str]) -> dict[str, Any]:
-        """Return the values for ``cfa.report``, covering the given services."""
+        """Return the values for the alarm engine, given all services."""
         values = self.model_dump(mode="json", exclude={"time_zone"} - self.model_fields_set)
         for receiver in values["to"]:
             if mail := receiver.pop("mail"):
                 receiver["smtp"] = mail["smtp"]
-        return values | {"services": list(services)}
+        return values | {"services": list(self.services or services), "only": list(self.services or ())}
+
+
+Reports = Annotated[
+    Annotated[ReportEntry, Tag("one")] | Annotated[tuple[ReportEntry, ...], Tag("several")],
+    Discriminator(lambda value: "several" if isinstance(value, list | tuple) else "one"),
+]
+
+
+def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each report with wrong services, or that cannot be told from another."""
+    listed = len(written) if isinstance(written, tuple) else 0
+    places: list[KeyPath] = [("cfa", "reports", index) for index in range(len(cfa.reports) - listed)]
+    places += [("report", index) for index in range(listed)]
+    places += [("report",) if isinstance(written, ReportEntry) else ("cfa", "report")]
+    seen = set()
+    for place, report in zip(places, cfa.all_reports, strict=False):
+        key = "only" if place[0] == "cfa" else "services"
+        if report.public and not report.only:
+            yield (*place, "public"), f"a public report must name what its readers may see; add {key}: [NAME]"
+        for index, name in enumerate(report.only):
+            if name not in cfa.inventory.services:
+                yield (*place, key, index), unknown_service(name, cfa.inventory)
+        if report.id in seen:
+            yield place, f"another {report.unit}ly report has the same services and title; give this one its own title"
+        seen.add(report.id)

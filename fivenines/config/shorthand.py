@@ -15,7 +15,7 @@ from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config.defaults import Defaults
 from fivenines.config.notify import Notices
-from fivenines.config.report import WeeklyReport
+from fivenines.config.report import Reports
 from fivenines.config.services import Services, expand_services
 from fivenines_core.model.time_zones import TimeZone
 
@@ -36,8 +36,8 @@ class Watched(BaseModel):
     notify: Notices = Field(
         (), description="The destinations for pages (urgent notifications) and tickets (notifications that can wait)."
     )
-    report: WeeklyReport | None = Field(
-        None, description="The schedule and recipients of the weekly report. If unset, reports are made only on demand."
+    report: Reports | None = Field(
+        None, description="A weekly or monthly report, or a list of them. If unset, reports are made only on demand."
     )
     time_zone: TimeZone = Field(
         "UTC",
@@ -55,7 +55,10 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
         return values  # the caller's validation reports it, with the file's other errors
     settings = expand_services(watched.services, watched.defaults, _explicit_names(values.get("canary")))
     settings = merge_settings({"cfa": _build_routes(watched) | _cadences(watched, values.get("canary"))}, settings)
-    if watched.report is not None:
+    if isinstance(watched.report, tuple):
+        reports = [entry.settings(watched.services) for entry in watched.report]
+        settings = merge_settings({"cfa": {"reports": reports}}, settings)
+    elif watched.report is not None:
         settings = merge_settings({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
         if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
             values = values | {"cfa": cfa | {"report": {}}}

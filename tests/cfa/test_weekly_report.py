@@ -6,7 +6,7 @@ import datetime as dt
 import json
 import random
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -17,13 +17,16 @@ import pytest
 
 from cfa import process
 from cfa.config import CfaConfig
+from cfa.config.report import ReportConfig
 from cfa.engine.state.database import StateStore
 from cfa.engine.state.replica_rows import ReplicaPosition
 from cfa.reports import receivers, weekly
 from cfa.reports.edition import list_editions
 from cfa.reports.job_process import ReportFailed, run_in_child
+from cfa.reports.order import Order
 from cfa.reports.period import Period
-from cfa.reports.weekly import WeeklyReports
+from cfa.reports.weekly import ScheduledReports
+from cfa.services.book import UptimeRecord
 from collector import process as collecting
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sender import CounterSender
@@ -79,14 +82,15 @@ class Site:
         config = CollectorConfig(host=HOST, port=self.port, data_dir=self.folder / "collector")
         return started(collecting.run, config, collecting.Ports(clock=lambda: utc("10-26T06:00")))
 
-    def config(self, engine: str = "cfa", **report: Any) -> CfaConfig:
+    def config(self, engine: str = "cfa", entries: Sequence[dict[str, Any]] = (), **report: Any) -> CfaConfig:
         """Writes and reads ``fivenines.yaml``."""
         own = {"host": HOST, "port": self.cfa_port, "data_dir": str(self.folder / engine)}
+        usual = {"time_zone": "Europe/Berlin", "to": [BOSS], "formats": ["json", "xlsx"]}
         text = json.dumps(
             {
                 "services": {"shop": {"objective": "99 %", "checks": [f"http://{HOST}/"]}},
                 "notify": {"mail": {"to": "ops@example.org", "server": self.server}},
-                "report": {"time_zone": "Europe/Berlin", "to": [BOSS], "formats": ["json", "xlsx"]} | report,
+                "report": [usual | entry for entry in entries] or usual | report,
                 "cfa": own | {"collector": f"http://{HOST}:{self.port}"},
             }
         )
@@ -104,7 +108,9 @@ class Site:
                 raise SwitchedOff
 
         with StateStore(config.data_dir / "cfa.sqlite") as store, contextlib.suppress(SwitchedOff):
-            await WeeklyReports(config, store, lambda: now, lambda: permit).run(sleep)
+            await ScheduledReports(
+                config, store, lambda _: asyncio.sleep(0, UptimeRecord()), lambda: now, lambda: permit
+            ).run(sleep)
 
     @property
     def mails(self) -> list[tuple[str, str]]:
@@ -162,7 +168,7 @@ async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site
     assert list(shop["weeks"].values()) == [(all_ - failed) / all_ for all_, failed in weeks]
     assert shop["budget_left"] == pytest.approx(1 - month_bad / (month * 0.01))
     for text in (mail["Subject"], *(mail.get_body((kind,)).get_content() for kind in ("plain", "html"))):
-        assert f"{(n - bad) * 10_000 // n / 100:.2f} %" in text
+        assert "shop was watched for only 30 minutes" in text
     attached = {one.get_filename(): one.get_payload(decode=True) for one in mail.iter_attachments()}
     names = ("fivenines-2026-W43.html", "fivenines-2026-W43.xlsx")
     assert attached == {name: (site.folder / "out" / name).read_bytes() for name in names}
@@ -182,6 +188,40 @@ async def test_missed_weeks_reach_each_receiver_once_whatever_fails(site: Site) 
     await site.run("10-28T00:00", "11-01T00:00", to=to, every="friday 9:00", time_zone="America/Chicago")
     assert [week for week, _ in site.mails] == ["W42", "W43", "W42", "W43"]
     assert site.mailbox.reached == [[BOSS], [BOSS], [TEAM], [TEAM]]
+
+
+@pytest.mark.slow
+async def test_a_report_that_becomes_public_before_it_is_sent_is_made_again(site: Site) -> None:
+    """While it fails, the full report goes out. Both share a folder, and the command sends only the chosen one."""
+    out, customers = site.folder / "out", ["a@acme.example", "b@globex.example"]
+    full = {"to": [BOSS, str(out)], "every": "month"}
+    limited = {"to": [*customers, str(out)], "every": "month", "services": ["shop"], "title": "Internal name"}
+    edited = [full, limited | {"public": True, "title": "Shop"}]
+    site.mailbox.refuses_for = dict.fromkeys(customers, "452 mailbox full")
+    async with site.collector():
+        with pytest.raises(ReportFailed, match=r"^Internal name: a@acme.example did not get the report of 2026-09"):
+            await site.run("09-30T12:00", "10-02T00:00", entries=[limited, full])
+        site.mailbox.refuses_for = {}
+        for _ in range(2):
+            await site.run("10-02T00:00", "10-03T00:00", entries=edited)
+        async with (
+            started(process.run, site.config(entries=edited), process.Ports(clock=lambda: utc("10-27T12:00"))) as url,
+            aiohttp.ClientSession(url) as http,
+        ):
+            listed = (await (await http.get("/v1/reports")).json())["reports"]
+            assert [one["title"] for one in listed] == ["", "Internal name", "Shop"]
+            assert (await http.get(f"/v1/reports/2026-09/{listed[2]['files'][0]}")).status == 200
+            assert (await http.get("/v1/report/scheduled/week?week=2026-09")).status == 404
+            words = ("-m", "fivenines", "report", "--month", "2026-08", "--report", "shop", "--send")
+            assert await (await asyncio.create_subprocess_exec(sys.executable, *words, cwd=site.folder)).wait() == 0
+    mails = [mail for mail in site.mailbox.mails if mail["To"] != "ops@example.org"]
+    assert [mail["To"] for mail in mails] == [BOSS, *customers, *customers]
+    for mail in mails[1:]:
+        text = str(mail.items()) + "".join(mail.get_body((kind,)).get_content() for kind in ("plain", "html"))
+        assert mail["Subject"].startswith("Shop 2026-0")
+        assert "Internal" not in text
+        assert "127." not in text
+    assert {path.name for path in out.glob("*2026-09*")} == {*listed[0]["files"], *listed[1]["files"]}
 
 
 @pytest.mark.slow
@@ -246,7 +286,7 @@ async def test_an_alarm_engine_catches_up_lists_and_serves_its_report(
                 await asyncio.sleep(0.1)
             listed = await (await http.get("/v1/reports")).json()
             (one,) = listed["reports"]
-            assert (listed["next_at"], one["headline"]) == (utc("11-02T07:00"), "shop, promised 99 %: unobserved")
+            assert (listed["next_at"], one["headline"]) == (utc("11-02T07:00"), "shop was not watched")
             assert len(one["files"]) == 3
             for name in one["files"]:
                 served, kept = (
@@ -285,7 +325,9 @@ async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Pa
         store.write_checkpoint(store.begin_checkpoint(forget_before=0))
     async with started(collecting.run, config, collecting.Ports(clock=lambda: now)) as url:
         report = json.loads(
-            await run_in_child("as_json", CfaConfig(collector=url, counters_feed=url), day, [], day.end, {})
+            await run_in_child(
+                "as_json", Order(CfaConfig(collector=url, counters_feed=url), ReportConfig(), day, day.end, []), {}
+            )
         )
     assert [(one["scope"], one["n"], one["bad"]) for one in report["totals"]] == [("orders", 20, 10), ("carts", 10, 0)]
     assert report["provisional"]

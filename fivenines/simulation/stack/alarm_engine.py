@@ -56,7 +56,7 @@ class SimulatedAlarmEngine:
             monotonic=time.monotonic,
         )
         config = config.model_copy(
-            update={"counters_feed": None, "heartbeat": None, "fire_drill": None, "report": None}
+            update={"counters_feed": None, "heartbeat": None, "fire_drill": None, "report": None, "reports": ()}
         )
         config.data_dir.mkdir(parents=True, exist_ok=True)
         stack = AsyncExitStack()
