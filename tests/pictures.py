@@ -12,7 +12,7 @@ from typing import Any
 from PIL import Image
 from playwright.async_api import expect
 
-from tests.cfa import sample_report
+from tests.cfa import sample_company
 from tests.dashboards.browser import DESKTOP, PHONE, browser
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_locations import troubled
@@ -41,7 +41,7 @@ PICTURES: dict[str, Callable[[Path], None]] = {
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
     "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 995}),
     "console-locations": partial(draw_console, "/locations", viewport=DESKTOP | {"height": 920}),
-    "report": sample_report.draw,
+    "report": sample_company.draw,
     "board": draw_board,
 }
 

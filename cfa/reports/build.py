@@ -7,7 +7,7 @@ customers or servers). Each is computed with several formulas, or "views"; see :
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import compress, pairwise
 from typing import Self
@@ -16,11 +16,13 @@ import numpy as np
 
 from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
-from cfa.reports.accounting import accounting_notes
+from cfa.reports.accounting import accounting_notes, uptime_notes
 from cfa.reports.aggregate import IntervalAggregator, ScopeKey
+from cfa.reports.downtime import add_uptime
 from cfa.reports.incidents import ReportedIncident
 from cfa.reports.latency import latency_lines
-from cfa.reports.model import AvailabilityFigure, CoverageLine, Provenance, Report, View
+from cfa.reports.layout import counts_requests
+from cfa.reports.model import AvailabilityFigure, CoverageLine, JobRuns, Provenance, Report, View
 from cfa.reports.over_time import daily_lines, interval_lines, worst_intervals
 from cfa.reports.period import Period
 from cfa.reports.sla import (
@@ -34,6 +36,7 @@ from cfa.reports.sla import (
 )
 from cfa.reports.summary import ReportBins, build_summaries, total_lines
 from cfa.reports.trends import build_trends
+from cfa.services.book import UptimeBook, UptimeRecord
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
@@ -66,6 +69,8 @@ class ReportTerms:
     services: tuple[str, ...] = ()
     """Services that are listed even if the ledger has no counts for them."""
     inventory: Inventory = field(default_factory=Inventory)
+    only: frozenset[str] = frozenset()
+    """The services that the report is limited to, if any."""
 
     @classmethod
     def of(cls, config: CfaConfig) -> Self:
@@ -78,6 +83,18 @@ class ReportTerms:
             slow=config.objectives.slow,
             services=config.report.services if config.report else (),
             inventory=config.inventory,
+        )
+
+    def limited_to(self, services: Iterable[str]) -> Self:
+        """Return the terms of only these services."""
+        only = frozenset(services)
+        known = {name: service for name, service in self.inventory.services.items() if name in only}
+        return replace(
+            self,
+            only=only,
+            services=tuple(known),
+            slow={name: limit for name, limit in self.slow.items() if owner_of(name) in only},
+            inventory=replace(self.inventory, services=known),
         )
 
     def objective_of(self, kind: str, scope: str) -> float:
@@ -96,6 +113,7 @@ def build_report(
     *,
     now: float,
     excluded: frozenset[int] = frozenset(),
+    record: UptimeRecord | None = None,
 ) -> Report:
     """Build the report of a week or month from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
@@ -108,7 +126,10 @@ def build_report(
     aggregator.add_unobserved(unobserved)
     bins.add(cells, tables, latency)
     bins.locations.add(sum_rows("locations", rows))
-    return assemble_report(terms, aggregator, bins, incidents, now=now)
+    book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
+    if len(tables.start) and (failing := book.shares.add_tables(tables, book.unrecorded(bins.trends.since, now))):
+        book.shares.add_checks(sum_rows("checks", rows), {service for service, _ in failing}, book.has_outage)
+    return assemble_report(terms, aggregator, bins, incidents, book)
 
 
 def assemble_report(
@@ -116,11 +137,31 @@ def assemble_report(
     aggregator: IntervalAggregator,
     bins: ReportBins,
     incidents: Sequence[ReportedIncident] | None,
-    *,
+    book: UptimeBook,
+) -> Report:
+    """Assemble the report from aggregated counts, and from the incidents and the book of the trends' weeks."""
+    aggregator.select_worst_names(MAX_DETAILED_NAMES)
+    services = [name for name in book.services() if not terms.only or name in terms.only]
+    report = _report_of_counts(terms, aggregator, bins, incidents, book.at)
+    report = add_uptime(report, book, services, lambda name: terms.objective_of("service", name))
+    runs = {job: book.record.runs_between(job, report.start, report.end) for job in report.jobs}
+    notes = uptime_notes(report.uptime, terms.inventory) if report.uptime else ()
+    trended = _services_of(aggregator)
+    return replace(
+        report,
+        runs=tuple(JobRuns(job, *counts) for job, counts in runs.items() if counts),
+        accounting=(*notes, *report.accounting) if counts_requests(report) else notes,
+        trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, trended, book=book),
+    )
+
+
+def _report_of_counts(
+    terms: ReportTerms,
+    aggregator: IntervalAggregator,
+    bins: ReportBins,
+    incidents: Sequence[ReportedIncident] | None,
     now: float,
 ) -> Report:
-    """Assemble the report from counts that have already been aggregated, and the incidents of the trends' weeks."""
-    aggregator.select_worst_names(MAX_DETAILED_NAMES)
     period = bins.period
     until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
     lines = tuple(interval_lines(aggregator))
@@ -158,13 +199,12 @@ def assemble_report(
         off_spans=_find_off_spans(aggregator, terms.inventory),
         titles={name: service.title for name, service in services.items() if service.title},
         jobs={name: service.job.description for name, service in services.items() if service.job},
-        trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, _services_of(aggregator)),
         locations=tuple(bins.locations.lines(terms.inventory, terms.slow)),
     )
 
 
 def _services_of(aggregator: IntervalAggregator) -> set[str | None]:
-    """Return the services that have a page, and None if there are tables that belong to no service."""
+    """Return the services that have figures, and None if there are tables that belong to no service."""
     return {
         scope if kind == "service" else None for _, kind, scope, _ in aggregator.scopes if kind in ("service", "table")
     }

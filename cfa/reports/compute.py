@@ -21,14 +21,16 @@ from cfa.reports.build import ReportTerms, assemble_report
 from cfa.reports.incidents import ReportedIncident
 from cfa.reports.model import Report
 from cfa.reports.period import Period
+from cfa.reports.public import public_report
+from cfa.reports.selection import SelectedLedger, select_incidents
 from cfa.reports.summary import ReportBins
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_model import DEFAULT_WEEKS
-from cfa.services.book import UptimeRecord
+from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import chunk_seconds, split
-from fivenines_core.model.inventory import Inventory
+from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
 from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import TotalKey, Totals
 
 DAY_SECONDS = 86400
@@ -51,25 +53,44 @@ async def compute_report(
 
     This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` holds those since
     :func:`incidents_needed_from`, or is None if they are unknown. ``counters`` holds the sums of tables whose counts
-    arrive on the separate bulk counter feed.
+    arrive on the separate bulk counter feed. Without the engine's ``record`` of that time, uptime is estimated.
     """
-    aggregator, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
+    terms = ReportTerms.of(config)
+    if services := set(map(config.inventory.renames.name, audience.services)):
+        terms, selected = terms.limited_to(services), SelectedLedger(ledger, config.inventory, services)
+        ledger, counters = selected, counters and selected.select(counters)
+        incidents = incidents and select_incidents(incidents, services)
+    book = UptimeBook(config.inventory, record or UptimeRecord(), now, await ledger.excluded_times())
+    aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
+    if aggregator.rows and not audience.public:
+        await _read_earlier_weeks(ledger, bins, book)
+    if counters is not None:
+        bins.period_totals.add(counters)
+    report = assemble_report(terms, aggregator, bins, incidents, book)
+    is_provisional = report.provisional or (counters is not None and not counters.version.all())
+    report = replace(report, title=audience.title, provisional=is_provisional)
+    return public_report(report) if audience.public else report
+
+
+async def _read_period(
+    ledger: LedgerSource, period: Period, book: UptimeBook, *, with_latency: bool
+) -> tuple[IntervalAggregator, ReportBins]:
+    """Sum the period's complete intervals. The book also gets the running one, as uptime is counted up to now."""
+    aggregator = IntervalAggregator(period.starts_until(book.at))
     bins = ReportBins(period, aggregator.starts.stop)
-    for start, end in split(period.start, aggregator.starts.stop, chunk_seconds(config.inventory, "locations")):
+    for start, end in split(period.start, bins.until, chunk_seconds(book.inventory, "locations")):
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
         aggregator.add_totals(cells, tables)
         aggregator.add_unobserved(await ledger.unobserved(start, end))
         bins.add(cells, tables)
-        if objectives.slow or bins.has_services:
+        await add_totals(book, ledger, tables)
+        if with_latency or bins.has_services:
             latency = await _read_latency_and_locations(ledger, bins, start, end)
             aggregator.add_latency(latency)
             bins.add(latency)
-    if aggregator.rows:
-        await _read_earlier_weeks(ledger, bins, config.inventory)
-    if counters is not None:
-        bins.period_totals.add(counters)
-    report = assemble_report(ReportTerms.of(config), aggregator, bins, incidents, now=now)
-    return report if counters is None or counters.version.all() else replace(report, provisional=True)
+    if bins.until < book.at < period.end:
+        await read_shares(book, ledger, bins.until, bins.until + INTERVAL_SECONDS)
+    return aggregator, bins
 
 
 async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, start: int, end: int) -> Totals:
@@ -99,11 +120,15 @@ def incidents_needed_from(period: Period, now: float) -> int:
     return TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone).since
 
 
-async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:
+async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, book: UptimeBook) -> None:
     """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
     kind = "tables" if bins.has_services else "cells"
-    async for totals in read_days(ledger, kind, bins.trends.since, bins.period.start, chunk_seconds(inventory, kind)):
+    async for totals in read_days(
+        ledger, kind, bins.trends.since, bins.period.start, chunk_seconds(book.inventory, kind)
+    ):
         bins.add_earlier(totals)
+        if kind == "tables":
+            await add_totals(book, ledger, totals)
 
 
 async def read_days(

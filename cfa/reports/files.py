@@ -20,7 +20,7 @@ from cfa.services.book import UptimeRecord
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
 PDF_ALL_SERVICES_MAX, PDF_WORST_SERVICES = 25, 5
-"""With more than the first number of services, only the worst get a page: each takes a third of a second to lay out."""
+"""With more than the first number of services, only the worst get details, which are slow to lay out."""
 
 T = TypeVar("T")
 
@@ -33,9 +33,11 @@ class _IncidentList(msgspec.Struct):
     incidents: list[ReportedIncident]
 
 
-async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None = None) -> Report:
+async def fetch_report(
+    cfa_url: str, week: str, headers: dict[str, str] | None = None, path: str = "/v1/report"
+) -> Report:
     """Fetch ``GET /v1/report``. Raises ``ValueError`` for an invalid week, or :class:`ReportUnavailable`."""
-    return await _fetch(cfa_url, "/v1/report", {"week": Period.parse(week).name}, headers, Report)
+    return await _fetch(cfa_url, path, {"week": Period.parse(week).name}, headers, Report)
 
 
 async def fetch_incidents(cfa_url: str, start: float, end: float, headers: dict[str, str]) -> list[ReportedIncident]:
@@ -96,7 +98,7 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[
         else:
             paths.append(Path(f"{stem}.{name}"))
             paths[-1].write_bytes(encoders[name](report))
-        if name == "csv":
+        if name == "csv" and not report.public:
             paths.append(Path(f"{stem}-provenance.json"))
             paths[-1].write_bytes(_encode_json(report.provenance))
     return paths
@@ -130,6 +132,6 @@ def _encode_json(value: object) -> bytes:
 def _encode_pdf(report: Report) -> bytes:
     import weasyprint  # noqa: PLC0415 -- an optional dependency
 
-    services = sum(summary.scope_kind == "service" for summary in report.summaries)
-    html = render(report, PDF_ROWS, None if services <= PDF_ALL_SERVICES_MAX else PDF_WORST_SERVICES)
+    services = max(len(report.uptime), sum(summary.scope_kind == "service" for summary in report.summaries))
+    html = render(report, PDF_ROWS, None if services <= PDF_ALL_SERVICES_MAX else PDF_WORST_SERVICES, on_paper=True)
     return bytes(weasyprint.HTML(string=html).write_pdf())

@@ -24,6 +24,8 @@ class Outage:
     * ``recovered``: it ended because the service worked again, not because someone closed the incident.
     * ``budget_burned``: known once the outage has ended. ``failure_ratio``: known only for the latest episode.
     * ``checks``, ``locations``: the checks that failed, and the locations that saw it.
+    * ``downtime_seconds``, ``planned_downtime_seconds``: its part of a report's figures, if the service has an uptime.
+    * ``downtime_kind``: set only in the rows that a report adds for downtime outside any incident's outage.
     """
 
     incident: str
@@ -40,6 +42,9 @@ class Outage:
     scope: dict[str, str]
     checks: tuple[str, ...] = ()
     locations: tuple[str, ...] = ()
+    downtime_seconds: float | None = None
+    planned_downtime_seconds: float | None = None
+    downtime_kind: str | None = None
 
     def overlaps(self, start: float, end: float) -> bool:
         """Return True if any of it lies in ``[start, end)``."""
@@ -77,6 +82,10 @@ class ReportedIncident:
     is_job: bool = False
     """True if it is about a heartbeat."""
     outages: tuple[Outage, ...] = ()
+    updates: tuple[str, ...] = ()
+    """What operators published on the status page, and have not retracted."""
+    own_notes: tuple[str, ...] = ()
+    """The ``notes`` that were not written for the status page."""
 
     @classmethod
     def of(
@@ -97,6 +106,7 @@ class ReportedIncident:
         scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
         inventory = inventory or Inventory()
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
+        notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
         return cls(
             id=incident.id,
             severity="page" if page_times else incident.severity,
@@ -120,10 +130,12 @@ class ReportedIncident:
             attempts=incident.evidence.attempts,
             category=incident.category,
             folded_into=incident.folded_into,
-            notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
+            notes=tuple(text for _, text in notes),
             title=title_of(incident, inventory) if titled else "",
             blip=is_blip(incident),
             is_job=incident.job is not None,
+            own_notes=tuple(text for event, text in notes if event not in ("published", "retracted")),
+            updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),
         )
 

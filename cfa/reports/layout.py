@@ -5,11 +5,12 @@ service, a table or a zone. Its source says who counted (servers, canaries or cu
 single attempts or whole calls with retries. Its view is the formula used; see :data:`cfa.reports.model.View`.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from cfa.reports import trend_wording, wording
+from cfa.reports.accounts import Account
 from cfa.reports.heartbeats import jobs_outcome
 from cfa.reports.incidents import Outage, ReportedIncident
 from cfa.reports.model import (
@@ -37,7 +38,7 @@ TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Locations", "Zones of the ser
 
 @dataclass(frozen=True, slots=True)
 class Headline:
-    """The contents of the page for one service or for the region.
+    """The contents of the page for the region, or for a service that has no uptime, such as a DynamoDB table.
 
     ``figure`` is the availability from the preferred source, and ``others`` holds that from the remaining sources.
     ``summary`` is None if the report came from an older alarm engine.
@@ -51,7 +52,6 @@ class Headline:
     summary: ScopeSummary | None
     latency: LatencyLine | None
     outages: tuple[tuple[ReportedIncident, Outage], ...]
-    blips: tuple[tuple[ReportedIncident, Outage], ...]
     locations: tuple[LocationLine, ...]
 
 
@@ -75,13 +75,27 @@ def has_store(report: Report) -> bool:
     return any(figure.scope_kind == "table" and not figure.of_service for figure in report.figures)
 
 
-def title_subject(report: Report) -> str:
-    """Return the subject for the report's title: the region, a service's name or the number of services."""
-    services = {figure.scope for figure in report.figures if figure.scope_kind == "service"}
-    services |= {line.scope for line in report.totals if line.scope_kind == "service"} | report.jobs.keys()
-    if has_store(report) or not services:
-        return report.region
-    return f"{len(services):,} services" if len(services) > 1 else report.title_of(services.pop())
+def with_uptime(report: Report) -> set[str]:
+    """Return the services that are judged by their uptime, and not by counts of requests."""
+    return {line.service for line in report.uptime}
+
+
+def counts_requests(report: Report) -> bool:
+    """Return False if uptime is the only measure in the report."""
+    return not report.uptime or has_store(report) or bool(ranked_totals(report, "service"))
+
+
+def report_title(report: Report) -> str:
+    """Return the report's own title, or one that names the region, its only service or the number of services."""
+    services = {line.service for line in report.uptime if not line.removed}
+    services |= {line.scope for line in ranked_totals(report, "service")}
+    groups = {"service": services, "job": report.jobs.keys() - services}
+    subject = " and ".join(wording.counted(len(names), noun) for noun, names in groups.items() if names)
+    if len(names := services | report.jobs.keys()) == 1:
+        subject = report.title_of(names.pop())
+    if has_store(report) or not subject:
+        subject = report.region
+    return report.title or (f"Availability of {subject}" if subject else "Availability")
 
 
 def sources_with_data(report: Report) -> list[str]:
@@ -91,7 +105,7 @@ def sources_with_data(report: Report) -> list[str]:
 
 
 def build_headlines(report: Report) -> list[Headline]:
-    """Return a headline for each service, worst first, then one for the region if it covers more than the services."""
+    """Return a headline for each service without an uptime, worst first, then one for the region if it covers more."""
     by_scope: dict[tuple[str, str], dict[str, AvailabilityFigure]] = defaultdict(dict)
     for figure in report.figures:
         if figure.scope_kind in ("service", "region") and _is_default_view(figure):
@@ -104,8 +118,9 @@ def build_headlines(report: Report) -> list[Headline]:
     )
     summaries = {(summary.scope_kind, summary.scope): summary for summary in report.summaries}
     notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
-    blips = [incident for incident in report.incidents if incident.blip]
     pages, locations = [], locations_by_service(report)
+    for name in with_uptime(report):
+        by_scope.pop(("service", name), None)
     for (kind, scope), by_source in by_scope.items():
         first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
         pages.append(
@@ -118,13 +133,12 @@ def build_headlines(report: Report) -> list[Headline]:
                 summary=summaries.get((kind, scope)),
                 latency=next((line for line in report.latency if line.scope == scope and line.n), None),
                 outages=tuple(outage_rows(notified, scope or None, report)),
-                blips=tuple(outage_rows(blips, scope, report)),
                 locations=tuple(locations.get(scope, ()) if scope else ()),
             )
         )
     services = [page for page in pages if page.figure.scope_kind == "service"]
     services.sort(key=lambda page: worst_first(page.figure))
-    show_region = not services or has_store(report)
+    show_region = not (services or report.uptime) or has_store(report)
     return services + [page for page in pages if page.figure.scope_kind == "region" and show_region]
 
 
@@ -138,41 +152,72 @@ def locations_by_service(report: Report) -> dict[str, list[LocationLine]]:
 
 
 def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
-    """Return one total for each service or table, from its preferred source, worst first."""
+    """Return one total for each table, or each service without an uptime, from its preferred source, worst first."""
+    skipped = with_uptime(report) if kind == "service" else ()
     lines = sorted(
-        (line for line in report.totals if line.scope_kind == kind), key=lambda line: -source_rank(line.source)
+        (line for line in report.totals if line.scope_kind == kind and line.scope not in skipped),
+        key=lambda line: -source_rank(line.source),
     )
     return sorted({line.scope: line for line in lines}.values(), key=worst_first)
 
 
-def one_line_summary(report: Report) -> str:
-    """Summarise the report in one line, for the mail's subject and the list of reports."""
-    phrases = [
-        wording.outcome(kind, lines, report.title_of)
-        for kind in ("service", "table")
-        if (lines := ranked_totals(report, kind))
-    ]
+def _services_outcome(report: Report) -> str:
+    """Count the verdicts of the services that still exist."""
+    current, totals = [line for line in report.uptime if not line.removed], ranked_totals(report, "service")
+    if not current:
+        return wording.outcome("service", totals, report.title_of) if totals else ""
+    count = len(current) + len(totals)
+    if count == 1:
+        (line,) = current
+        if line.uptime_verdict == "not_enough_watched":
+            return f"{report.title_of(line.service)} was {wording.uptime_verdict(line)}"
+        return f"{report.title_of(line.service)} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
+    tally = Counter([*(line.uptime_verdict for line in current), *(wording.VERDICTS[line.verdict] for line in totals)])
+    met, missed = tally["met"], tally["missed"]
+    if not (unjudged := count - met - missed):
+        return f"{met:,} of {count:,} services met their objective"
+    if unjudged == count:
+        return f"{count:,} services were not watched long enough for a verdict"
+    judged = f"{met or missed:,} of {count:,} services {'met' if met else 'missed'} their objective"
+    return judged + f", {missed:,} missed it" * bool(met and missed) + f"; no verdict on {unjudged:,}"
+
+
+def verdicts(report: Report) -> str:
+    """Count who met their objective. Jobs are mentioned only if there is nothing else."""
+    phrases = [_services_outcome(report)]
+    if tables := ranked_totals(report, "table"):
+        phrases.append(wording.outcome("table", tables, report.title_of))
     best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
     if best_coverage < MIN_COVERAGE:
         phrases.append(wording.coverage(best_coverage))
-    summary = "; ".join(filter(None, (*phrases, jobs_outcome(report)))) or "No service or table was observed"
+    return "; ".join(filter(None, phrases)) or jobs_outcome(report) or "No service or table was observed"
+
+
+def one_line_summary(report: Report) -> str:
+    """Summarise the report in one line, for the mail's subject and the list of reports."""
+    current = [line for line in report.uptime if not line.removed]
+    missed = [report.title_of(line.service) for line in current if line.uptime_verdict == "missed"]
+    names = f"missed: {', '.join(missed)}" if current[1:] and 0 < len(missed) <= MAX_NAMED_SERVICES else ""
+    summary = "; ".join(filter(None, dict.fromkeys((verdicts(report), names, jobs_outcome(report)))))
     return f"{summary}. {note}" if (note := cut_off_note(report)) else summary
 
 
 def counted_until(report: Report) -> str:
     """Return a clause with the end of a running period's counts. Empty for the long-term history, which ends earlier."""
     is_running = report.start <= report.computed_at < report.end and report.incidents_known
-    return f", counted until {report.span.format_time(report.until)}" if is_running else ""
+    until = report.until if counts_requests(report) else report.computed_at
+    return f", counted until {report.span.format_time(until)}" if is_running else ""
 
 
 def uncounted_services(report: Report) -> list[str]:
     """Return the services with an outage that lasts beyond the counts, which lag the incidents by up to five minutes."""
+    up_to_date = with_uptime(report)
     services = (
         outage.service
         for incident in report.incidents
         if (incident.failures or incident.severity == "page") and not incident.is_job
         for outage in incident.outages
-        if outage.overlaps(report.until, report.end)
+        if outage.overlaps(report.until, report.end) and outage.service not in up_to_date
     )
     return list(dict.fromkeys(services)) if report.until < report.end else []
 
@@ -194,7 +239,7 @@ def describe_failures(page: Headline, report: Report) -> str:
     spans = [
         (outage.began_at, outage.ended_at)
         for incident, outage in page.outages
-        if incident.failures or incident.severity == "page"
+        if (incident.failures or incident.severity == "page") and incident.category != "latency"
     ]
     incidents = {incident.id for incident, _ in page.outages}
     end = min(report.end, report.computed_at)
@@ -212,12 +257,10 @@ def describe_failures(page: Headline, report: Report) -> str:
 
 
 def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
-    """Yield the page's summary cards, and the trends that call for action, as (label, text) lines for the mail."""
+    """Yield the page's summary cards as (label, text) lines for the mail."""
     if (summary := page.summary) is None:
         return
     yield "Error budget of 30 days", wording.budget(summary.shown_budget_left)
-    if page.blips:
-        yield "Blips", f"{wording.counted(len(page.blips), 'outage')} too short to page"
     yield (
         "Last four weeks",
         " → ".join(wording.against(ratio, page.figure.objective) for ratio in summary.weeks.values()),
@@ -230,9 +273,28 @@ def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
     yield "Without data", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
     if len(page.locations) > 1:
         yield "By location", wording.describe_locations(page.locations, page.figure.objective)
-    for trend in report.trends.services if report.trends else ():
-        if report.trends and trend.service == page.name:
-            yield from trend_wording.warnings(trend, report.trends)
+
+
+def remarks(account: Account, most: int, report: Report) -> Iterator[tuple[str, str]]:
+    """Yield labelled lines on a service's incidents that have no row of downtime."""
+    for incident, outage in account.others[:most]:
+        when = f"{report.span.format_time(outage.began_at)}, {wording.duration(outage.duration_seconds)}"
+        what = (incident.title or incident.summary).removeprefix(f"{account.title}: ")
+        label = "Page" if incident.severity == "page" else "Ticket"
+        yield label, f"{what} ({when})" + "".join(f" “{note}”" for note in incident.notes)
+    if rest := account.others[most:]:
+        yield "Also", wording.counted(len(rest), "more incident")
+
+
+def trend_warnings(report: Report) -> list[tuple[str, str]]:
+    """Return the trends that call for action, as labelled lines for the mail."""
+    if (trends := report.trends) is None:
+        return []
+    return [
+        (f"{trend.title}, {label.lower()}", text)
+        for trend in trends.services
+        for label, text in trend_wording.warnings(trend, trends)
+    ]
 
 
 def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:

@@ -12,6 +12,7 @@ from cfa.reports.incidents import Outage, ReportedIncident
 from cfa.reports.period import Period
 from cfa.reports.sla import Verdict
 from cfa.reports.trend_model import Trends, WeekTrend
+from cfa.services.uptime import DowntimeRow, Uptime
 
 View = Literal["sla", "requests", "customer"]
 """The ways of calculating availability.
@@ -254,6 +255,53 @@ class Provenance:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ServiceUptime(Uptime):
+    """A service's uptime in the period. ``planned`` has the start and end of each time of excluded work."""
+
+    service: str
+    objective: float
+    removed: bool = False
+    planned: tuple[tuple[float, float], ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Downtime(DowntimeRow):
+    """A part of a service's downtime, with the needed services that were down, and its incident's public updates."""
+
+    caused_by: tuple[str, ...] = ()
+    updates: tuple[str, ...] = ()
+
+    @property
+    def is_recorded(self) -> bool:
+        """False if it was derived from the ledger's counts."""
+        return self.kind in ("outage", "blip")
+
+    def as_outage(self) -> Outage:
+        """Return it as a row of the table ``outages``. It has no duration, which would change the incidents' sum."""
+        return Outage(
+            incident="",
+            episode=0,
+            service=self.service,
+            began_at=self.began_at,
+            ended_at=None if self.is_ongoing else self.ended_at,
+            duration_seconds=None,
+            scope={},
+            downtime_seconds=self.downtime_seconds,
+            planned_downtime_seconds=self.planned_downtime_seconds,
+            downtime_kind=self.kind,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class JobRuns:
+    """A job's runs in the period."""
+
+    service: str
+    runs_on_time: int
+    runs: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
     """The availability report of one region for one period.
 
@@ -267,6 +315,8 @@ class Report:
     * ``titles``: the title of each service that has one.
     * ``jobs``: the schedule of each service that has a heartbeat.
     * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
+    * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them.
+    * ``public``: it is for customers, and holds only what :mod:`cfa.reports.public` names.
     """
 
     region: str
@@ -300,12 +350,20 @@ class Report:
     jobs: dict[str, str] = field(default_factory=dict)
     trends: Trends | None = None
     locations: tuple[LocationLine, ...] = ()
+    uptime: tuple[ServiceUptime, ...] = ()
+    downtime: tuple[Downtime, ...] = ()
+    runs: tuple[JobRuns, ...] = ()
+    title: str = ""
+    public: bool = False
 
     @property
     def outages(self) -> list[Outage]:
-        """The outages of all services in the period."""
+        """The incidents' outages in the period, and then the downtime that none of them holds."""
         outages = (outage for incident in self.incidents if not incident.folded_into for outage in incident.outages)
-        return [outage for outage in outages if outage.overlaps(self.start, self.end)]
+        listed = [outage for outage in outages if outage.overlaps(self.start, self.end)]
+        held = {(outage.incident, outage.service) for outage in listed}
+        rest = (row for row in self.downtime if not (row.is_recorded and (row.incident, row.service) in held))
+        return [*listed, *(row.as_outage() for row in rest)]
 
     @property
     def weeks(self) -> list[WeekTrend]:

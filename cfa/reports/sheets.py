@@ -15,9 +15,11 @@ from cfa.reports.model import (
     CoverageLine,
     DayLine,
     IntervalLine,
+    JobRuns,
     LatencyLine,
     LocationLine,
     Report,
+    ServiceUptime,
     TotalLine,
 )
 from cfa.reports.trend_model import WeekTrend
@@ -33,24 +35,26 @@ TABLES: dict[str, tuple[str, type]] = {
     "outages": ("outages", Outage),
     "weeks": ("weeks", WeekTrend),
     "locations": ("locations", LocationLine),
+    "uptime": ("uptime", ServiceUptime),
+    "runs": ("runs", JobRuns),
 }
 """File name suffixes, mapped to the attribute of the report that holds the rows, and to their type."""
 TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", "closed_at", "episodes")
 """Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
-TRAILING_COLUMNS = (
-    "failing_seconds",
-    "tables",
-    "failures",
-    "attempts",
-    "category",
-    "folded_into",
-    "notes",
-    "title",
-    "blip",
-    "is_job",
+FIRST_TRAILING = {"incidents": "failing_seconds", "outages": "downtime_seconds", "weeks": "uptime"}
+"""From these on, columns go after the ``_utc`` columns, because programs may read the earlier ones by position."""
+JSON_ONLY = ("outages", "planned", "own_notes")
+RATIO_COLUMNS = (
+    "ratio",
+    "low",
+    "high",
+    "objective",
+    "coverage",
+    "budget_burned",
+    "failure_ratio",
+    "uptime",
+    "downtime_budget_remaining",
 )
-"""Incident columns that go after the ``_utc`` columns, because programs may read the earlier ones by position."""
-RATIO_COLUMNS = ("ratio", "low", "high", "objective", "coverage", "budget_burned", "failure_ratio")
 SHEET_ROWS = 1_048_575
 """The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""
 _MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
@@ -70,8 +74,13 @@ class SheetColumn:
 def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
     """Yield each table's name and columns, even if it has no rows. Fields with a default come after the others."""
     for table, (attribute, row_type) in TABLES.items():
-        columns, times, last = [], [], []
-        rows, own_fields = getattr(report, attribute), [field for field in fields(row_type) if field.name != "outages"]
+        columns, times, last = [], [], list[SheetColumn]()
+        rows, own_fields = (
+            getattr(report, attribute),
+            [field for field in fields(row_type) if field.name not in JSON_ONLY],
+        )
+        if report.public and not rows and table not in ("uptime", "outages"):
+            continue
         for field in sorted(own_fields, key=lambda candidate: candidate.default is not MISSING):
             name, hint = field.name, field.type
             values = [getattr(row, name) for row in rows]
@@ -79,7 +88,7 @@ def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
                 (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
             )
             column = SheetColumn(name, kind, [_to_text(value) for value in values] if kind is str else values)
-            if table == "incidents" and name in TRAILING_COLUMNS:
+            if last or name == FIRST_TRAILING.get(table):
                 last.append(column)
             else:
                 columns.append(column)

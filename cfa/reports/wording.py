@@ -5,7 +5,9 @@ from collections.abc import Callable, Sequence
 from math import ceil, floor, log10
 
 from cfa.reports.incidents import Outage
-from cfa.reports.model import AvailabilityFigure, LatencyLine, LocationLine, TotalLine
+from cfa.reports.model import AvailabilityFigure, LatencyLine, LocationLine, ServiceUptime, TotalLine
+from cfa.reports.period import Period
+from cfa.services.uptime import MIN_WATCHED
 from fivenines_core.model import formatting
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
@@ -60,6 +62,58 @@ def interval(figure: AvailabilityFigure) -> str:
 def duration(seconds: float | None) -> str:
     """Format a duration as pages and the console do. None is that of something that has not ended."""
     return "still open" if seconds is None else formatting.duration(seconds)
+
+
+def exact(seconds: float | None) -> str:
+    """Format a duration to the second, so that a reader can add several: ``26 h 5 min 3 s``."""
+    if seconds is None:
+        return "–"
+    whole = round(seconds)
+    parts = ((whole // 3600, "h"), (whole // 60 % 60, "min"), (whole % 60, "s"))
+    return " ".join(f"{count} {unit}" for count, unit in parts if count) or "0 s"
+
+
+def period_name(period: Period) -> str:
+    """Return ``Week 52``, ``February 2027`` or ``Mon 16 Nov``."""
+    first = period.local(period.start)
+    if "W" in period.name:
+        return f"Week {first.isocalendar().week}"
+    return f"{first:%B %Y}" if period.name.count("-") == 1 else f"{first:%a %d %b}"
+
+
+def uptime_verdict(line: ServiceUptime) -> str:
+    """Return ``missed 99.9 %``, ``met 99.9 %`` or why there is no verdict. A removed service's objective is not known."""
+    if line.removed:
+        return "removed"
+    if line.uptime_verdict != "not_enough_watched":
+        return f"{line.uptime_verdict} {percent(line.objective)}"
+    return _watched(line)
+
+
+def _watched(line: ServiceUptime) -> str:
+    for size, unit in ((86_400, "day"), (3_600, "hour"), (60, "minute"), (1, "second")):
+        if line.watched_seconds >= size:
+            return f"watched for only {counted(int(line.watched_seconds // size), unit)}"
+    return "not watched"
+
+
+def allowed(line: ServiceUptime) -> str:
+    """Format the allowed downtime, rounded down so that one second more is a miss."""
+    return "–" if line.removed else exact(floor(line.downtime_allowed_seconds or 0))
+
+
+def downtime(line: ServiceUptime, period: Period) -> str:
+    """Return text such as ``down 17 min 10 s, 10 min 4 s allowed``."""
+    if line.downtime_seconds is None:
+        return "downtime not known"
+    down = f"down {exact(line.downtime_seconds)}{' (estimated)' * line.uptime_estimated}"
+    has_gaps = line.uptime_verdict == "missed" and line.watched_seconds < MIN_WATCHED * (period.end - period.start)
+    return down if line.removed else f"{down}, {allowed(line)} allowed" + f"; {_watched(line)}" * has_gaps
+
+
+def share_in_time(line: LatencyLine) -> str:
+    """Return text such as ``97.10 % within 500 ms``."""
+    return f"{against(line.ratio, line.objective)} within {line.limit_ms:,} ms"
 
 
 def percent(ratio: float) -> str:
@@ -140,7 +194,7 @@ def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
     return "; ".join([*phrases, other_locations(rest, objective)] if rest else phrases)
 
 
-def impact(outage: Outage) -> str:
+def impact(outage: Outage, category: str) -> str:
     """Describe who was affected, such as ``33.3 % of requests failed, in zone az1``. Empty if it is not known.
 
     The ratio includes retries, which no availability includes.
@@ -151,7 +205,8 @@ def impact(outage: Outage) -> str:
         if key not in ("service", "region")
     ]
     if outage.failure_ratio:
-        phrases.insert(0, f"{formatting.percent(outage.failure_ratio)} of requests failed")
+        what = "responses were slow" if category == "latency" else "requests failed"
+        phrases.insert(0, f"{formatting.percent(outage.failure_ratio)} of {what}")
     text = ", ".join(phrases)
     return text[:1].upper() + text[1:]
 

@@ -1,20 +1,24 @@
-"""A made-up month of three services, and its report: for tests and for the pictures in the docs."""
+"""A made-up month of three services, and its report."""
 
-import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from pathlib import Path
+
+from msgspec import structs
 
 from cfa.config.slow import SlowObjective
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.incidents.incident import AffectedService, FailureExample, Incident, IncidentEvidence, TimelineEntry
 from cfa.reports.build import ReportTerms, build_report
 from cfa.reports.model import Report, ReportedIncident
-from cfa.reports.page import render
 from cfa.reports.period import Period
+from cfa.services.book import UptimeRecord
+from cfa.services.planned import PlannedWork
+from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
+from tests.collector.samples import make_series
 
 WEEK = Period.parse("2026-W50", "Europe/Berlin")
 OBJECTIVES = {"shop": 0.999, "payments": 0.9995, "search": 0.995}
@@ -55,6 +59,12 @@ def rows(service: str) -> Iterator[IntervalRow]:
             latency = (0, 0, 0, 0, 0, 0, 300 - bad - slow, 0, 0, 0, slow, 0, 0)
             counts = {Outcome.SUCCESS: 300 - bad, Outcome.SERVER_FAULT: bad}
             yield IntervalRow(series=series, start=start, version=1, counts=counts, latency=latency)
+
+
+def table_rows(service: str) -> Iterator[IntervalRow]:
+    """The same counts as probes of the service's DynamoDB table, which has no uptime."""
+    series = make_series(table=f"{service}/orders")
+    return (structs.replace(row, series=series) for row in rows(service))
 
 
 def outage(
@@ -118,13 +128,39 @@ INCIDENTS = (
 )
 
 
-def sample(*services: str) -> Report:
+def record_of(
+    services: Sequence[str], incidents: Sequence[Incident], watched: list[Span], windows: Sequence[PlannedWork] = ()
+) -> UptimeRecord:
+    """What an engine would have recorded of these incidents."""
+    record = UptimeRecord(watched=WatchedTime(watched, dict.fromkeys(services, watched)), windows=windows)
+    return record.with_outages(
+        RecordedOutage(
+            id=one.id,
+            service=part.service,
+            started_at=part.since,
+            stretches=(Stretch(part.since, part.until, one.evidence.failures / one.evidence.attempts),),
+            incident=one.id,
+            summary=part.summary,
+            scope=part.scope,
+            is_blip=one.closed_reason == "blip",
+        )
+        for one in incidents
+        for part in one.affected
+        if part.since and part.until
+    )
+
+
+def sample(*services: str, of_tables: bool = False) -> Report:
     """The report of these services."""
     check = MonitoredCheck(id="check", interval_seconds=1, timeout_seconds=1)
     inventory = Inventory(
         {
             name: MonitoredService(
-                name=name, objective=OBJECTIVES[name], checks={name: check}, page_after_seconds=2, probes_per_second=1
+                name=name,
+                objective=OBJECTIVES[name],
+                checks={} if of_tables else {name: check},
+                page_after_seconds=2,
+                probes_per_second=1,
             )
             for name in services
         }
@@ -137,15 +173,13 @@ def sample(*services: str) -> Report:
         inventory=inventory,
     )
     incidents = [ReportedIncident.of(one, inventory) for one in INCIDENTS if one.scope["service"] in services]
-    return build_report(terms, WEEK, [row for name in services for row in rows(name)], (), incidents, now=at(7, 8))
-
-
-def draw(path: Path) -> None:
-    """The shop's page and trends, without the annex, as a PNG."""
-    from playwright.sync_api import sync_playwright
-
-    with sync_playwright() as playwright:
-        page = playwright.chromium.launch(executable_path=shutil.which("chromium")).new_page()
-        page.set_content(render(sample("shop")))
-        page.add_style_tag(content=".annex { display: none; } body { padding-bottom: 1rem; }")
-        page.locator("body").screenshot(path=path)
+    record = record_of(services, INCIDENTS, [(at(-23, 0), at(5, 2)), (at(5, 2, 25), at(7, 8))])
+    return build_report(
+        terms,
+        WEEK,
+        [row for name in services for row in (table_rows if of_tables else rows)(name)],
+        (),
+        incidents,
+        now=at(7, 8),
+        record=record,
+    )

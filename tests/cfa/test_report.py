@@ -263,7 +263,9 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
             "-locations.csv",
             "-outages.csv",
             "-provenance.json",
+            "-runs.csv",
             "-totals.csv",
+            "-uptime.csv",
             "-weeks.csv",
             ".html",
             ".json",
@@ -362,6 +364,9 @@ async def test_several_ledgers_make_the_report_of_one() -> None:
 
         async def totals(self, kind: str, start: float, end: float) -> Totals:
             return sum_rows(kind, [one for one in self._rows if start <= one.start < end])
+
+        async def excluded_times(self) -> list[Any]:
+            return []
 
         async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
             return [_hole(WEEK.start, len(self._rows))] if start == WEEK.start else []

@@ -1,4 +1,4 @@
-"""What a service's page says, and the report's files as other programs read them."""
+"""What the page of a service with a DynamoDB table says, and the report's files as other programs read them."""
 
 import re
 import subprocess
@@ -19,7 +19,7 @@ from cfa.reports.page import render, render_mail_body
 from cfa.reports.wording import budget
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
-from tests.cfa.sample_report import INCIDENTS, WEEK, at, rows, sample
+from tests.cfa.sample_report import INCIDENTS, WEEK, at, sample, table_rows
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program
 
@@ -39,7 +39,7 @@ def tables(names: list[str], terms: ReportTerms = TERMS) -> Report:
 @pytest.mark.slow
 def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
     """Times are local, an incident ends with its last failure, and its note is on the page and in the mail."""
-    report = sample("shop", "payments")
+    report = sample("shop", "payments", of_tables=True)
     payments, shop = build_headlines(report)
     assert one_line_summary(report) == "2 services: 1 missed (payments), 1 met"
     assert describe_failures(shop, report) == "2 incidents, 12 min 40 s in all. About 1 in 2,300 requests failed."
@@ -57,8 +57,6 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
         "Last four weeks": "99.97 % → 100 % → 99.95 % → 99.95 %",
         "Slowest hour": "Thu 08:00 (99 % within 2,000 ms)",
         "Without data": "25 min",
-        "Useless pages": "1 of 4 pages in the last 30 days was for an outage of under 2 min. Setting page_after to 45s"
-        " would have spared it; real outages would page 43 s later than now.",
     }
     assert [one.notes for one, _ in payments.outages] == [("The provider's gateway was down. (on-call)",)]
     assert "POST /orders\n" in render_mail_body(report, "")[0]
@@ -68,14 +66,14 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
 
 def test_the_subject_admits_what_nobody_watched() -> None:
     """One good day is no good week, and a service without any result is still listed."""
-    monday = [one for one in rows("shop") if 0 <= one.start - WEEK.start < 86400]
+    monday = [one for one in table_rows("shop") if 0 <= one.start - WEEK.start < 86400]
     report = build_report(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
     assert one_line_summary(report) == "2 services: 1 unobserved, 1 met; watched 14 % of the time"
 
 
 def test_a_running_week_says_that_its_figures_lack_the_latest_outage() -> None:
     """The outage begins on Tuesday at 14:40, so the counts have it only from 14:45, and all of it from 14:55."""
-    counts = [row for row in rows("shop") if at(1, 14) <= row.start < at(1, 15)]
+    counts = [row for row in table_rows("shop") if at(1, 14) <= row.start < at(1, 15)]
     incidents = [ReportedIncident.of(INCIDENTS[2])]
     report = build_report(TERMS, WEEK, counts, (), incidents, now=at(1, 14, 43))
     (shop,) = build_headlines(report)
@@ -138,14 +136,13 @@ def test_libreoffice_reads_text_as_text_and_numbers_as_numbers(tmp_path: Path) -
 @pytest.mark.slow
 @pytest.mark.peer("pdftotext")
 def test_the_pdf_has_a_page_a_service_and_keeps_other_scripts(tmp_path: Path) -> None:
-    reader, report = program("pdftotext"), sample("shop", "payments")
+    reader, report = program("pdftotext"), sample("shop", "payments", of_tables=True)
     noted = tuple(replace(one, notes=("注文 заказы Ελλάδα",)) for one in report.incidents)
     (pdf,) = write_report(replace(report, incidents=noted), ["pdf"], tmp_path)
-    payments, shop, trends, annex, *_ = subprocess.check_output([reader, pdf, "-"]).decode().split("\f")
+    payments, shop, *rest = subprocess.check_output([reader, pdf, "-"]).decode().split("\f")
     assert "promised 99.95 %: missed" in payments
     assert all(said in shop for said in ("99.95 %", "73 % left", "注文", "заказы", "Ελλάδα"))
-    assert all(said in trends for said in ("Trends", "Time to acknowledge", "Sun"))
-    assert annex.startswith("Annex")
+    assert all(said in "".join((shop, *rest)) for said in ("Trends", "Time to acknowledge", "Sun", "Annex"))
 
 
 def test_csv_columns_keep_their_positions(tmp_path: Path) -> None:
@@ -156,6 +153,8 @@ def test_csv_columns_keep_their_positions(tmp_path: Path) -> None:
         "figures": "vantage,scope_kind,scope,view,n,bad,excluded,ratio,objective,verdict,intervals,empty_intervals,failing_intervals,level,low,high,lost_seconds,credit_percent,note,coverage,of_service",
         "incidents": "id,severity,state,scope,operations,side,began_at,paged_at,closed_at,duration_seconds,summary,episodes,began_at_utc,paged_at_utc,closed_at_utc",
         "intervals": "vantage,start,processed,errors,attempted,good,bad,excluded,version,level,start_utc",
+        "outages": "incident,episode,service,began_at,ended_at,duration_seconds,scope,paged_at,acknowledged_at,recovered,budget_burned,failure_ratio,checks,locations,began_at_utc,ended_at_utc,paged_at_utc,acknowledged_at_utc",
+        "weeks": "service,week,start,good,bad,ratio,pages,blips,start_utc",
         "latency": "vantage,level,scope,limit_ms,n,slow,ratio,low,high,objective,verdict",
     }
     write_report(tables([]), ["csv"], tmp_path)
@@ -165,7 +164,7 @@ def test_csv_columns_keep_their_positions(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_a_short_report_has_pages_for_the_worst_services_and_lists_all() -> None:
-    page = render(sample("shop", "payments"), max_services=1)
+    page = render(sample("shop", "payments", of_tables=True), max_services=1, on_paper=True)
     assert re.findall(r'href="#(page-\d)">(\w+)', page) == [("page-0", "payments")]
     assert re.findall(r'id="(page-\d)"', page) == ["page-0"]
     assert page.count('class="trend"') == 1

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
+from cfa.reports.audience import Audience
 from cfa.reports.compute import compute_report
 from cfa.reports.files import render, write_report
 from cfa.reports.layout import build_headlines, build_sections
@@ -44,8 +45,8 @@ async def report_of(world: World, period: Period = WEEK, **settings: object) -> 
 
 
 def headline(report: Report) -> AvailabilityFigure:
-    """The first and largest figure of the page."""
-    return build_headlines(report)[0].figure
+    """The share of the first service's probes that succeeded."""
+    return report.figures[0]
 
 
 async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world: World) -> None:
@@ -54,7 +55,8 @@ async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world
     report = await report_of(world, Period.parse("2025-11-26"))
     assert (headline(report).scope, headline(report).ratio, headline(report).verdict) == ("shop", 0.0, "breach")
     page = render(report)
-    assert page.index('<div class="big">0 %</div>') == page.index('<div class="big">')
+    assert "shop missed its objective, with 0 % uptime" in page
+    assert "down 24 h (estimated), 8 s allowed" in page
     assert "SLA view" not in page
     assert "credit" not in page
 
@@ -65,8 +67,8 @@ async def test_only_what_was_seen_is_judged_and_the_page_says_how_much_it_was(wo
     await world.hear([reading for day in range(5) for reading in check("shop", day, DOWN if day == 2 else UP)])
     report = await report_of(world)
     assert (headline(report).ratio, round(headline(report).coverage, 3)) == (0.8, 0.714)
-    assert [day.ratio for day in build_headlines(report)[0].days] == [1.0, 1.0, 0.0, 1.0, 1.0, None, None]
-    assert "watched 71 % of the time" in render(report)
+    assert [day.ratio for day in report.days if day.scope == "shop"] == [1.0, 1.0, 0.0, 1.0, 1.0, None, None]
+    assert "down 24 h (estimated), 1 min allowed; watched for only 5 days" in render(report)
 
 
 @pytest.mark.slow
@@ -76,9 +78,8 @@ async def test_a_service_stands_under_its_name_against_its_own_objective(world: 
     sold = Reading(series=counters, at=WEEK.start, counts={Outcome.SUCCESS: 90, Outcome.SERVER_FAULT: 10})
     await world.hear([*check("mail", 0, UP), *check("shop", 0, UP, 200), *check("shop", 1, DOWN, 2), sold])
     report = await report_of(world, objectives={"tables": {"shop": 0.99}})
-    shop, mail = build_headlines(report)
-    assert (shop.name, shop.figure.objective, mail.name, mail.figure.objective) == ("shop", 0.99, "mail", 0.9999)
-    assert [(one.source, one.ratio) for one in shop.others] == [("server", 0.9)]
+    assert [(one.service, one.objective) for one in report.uptime] == [("shop", 0.99), ("mail", 0.9999)]
+    assert [one.ratio for one in report.pick(vantage="server", view="requests", scope_kind="service")] == [0.9]
     assert [one.title for one in build_sections(report)] == [
         "Checks",
         "Parts of services",
@@ -94,10 +95,19 @@ async def test_a_store_beside_a_service_keeps_its_letter_to_itself(world: World)
     store = Reading(series=make_series(), at=WEEK.start, counts={Outcome.SERVER_FAULT: 9})
     await world.hear([*check("shop", 0, DOWN), store])
     page = render(await report_of(world, sla="dynamodb"))
-    assert page.index("0 %</div>") < page.index("SLA view") < page.index("service credit")
+    assert page.index(">0 %</b>") < page.index("SLA view") < page.index("service credit")
     plain = await report_of(world)
-    assert [one.name for one in build_headlines(plain)] == ["shop", "local, everything together"]
+    assert [one.name for one in build_headlines(plain)] == ["local, everything together"]
     assert {one.credit_percent for one in plain.figures} == {None}
+
+
+async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world: World) -> None:
+    counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
+    await world.hear([*check("shop", 0, DOWN, 3), Reading(series=counters, at=WEEK.start, counts=UP)])
+    alone = await report_of(world)
+    await world.hear([*check("mail", 0, DOWN, 5), Reading(series=make_series(), at=WEEK.start, counts=DOWN)])
+    audience = Audience(services=("shop",))
+    assert await compute_report(CfaConfig(), WEEK, world.reader, (), alone.computed_at, audience=audience) == alone
 
 
 async def test_programs_find_every_figure_where_it_was(world: World, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""The report's error budget, its blips, and outages during which fivenines was off."""
+"""For a service with a DynamoDB table: the report's error budget, and outages during which fivenines was off."""
 
 from dataclasses import replace
 
@@ -10,7 +10,7 @@ from cfa.reports.layout import build_headlines, describe_failures, off_seconds, 
 from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.page import render, render_mail_body
 from fivenines_core.model.inventory import Inventory, MonitoredService
-from tests.cfa.sample_report import WEEK, at, outage, rows
+from tests.cfa.sample_report import WEEK, at, outage, table_rows
 
 SHOP = MonitoredService(name="shop", objective=0.999, probes_per_second=1.0)
 TERMS = ReportTerms(region="local", objective=0.999, tables={}, inventory=Inventory({"shop": SHOP}))
@@ -18,7 +18,7 @@ TERMS = ReportTerms(region="local", objective=0.999, tables={}, inventory=Invent
 
 def report_of(*incidents: Incident, days: tuple[int, ...] = (1,), terms: ReportTerms = TERMS) -> Report:
     """The shop's report, if it was watched on these days of the week only."""
-    counts = [row for row in rows("shop") if (row.start - WEEK.start) // 86_400 in days]
+    counts = [row for row in table_rows("shop") if (row.start - WEEK.start) // 86_400 in days]
     return build_report(terms, WEEK, counts, (), [ReportedIncident.of(one) for one in incidents], now=at(7, 8))
 
 
@@ -35,21 +35,6 @@ def test_a_service_without_planned_probes_keeps_the_budget_of_its_requests() -> 
     (page,) = build_headlines(report_of(terms=replace(TERMS, inventory=Inventory())))
     assert page.summary
     assert page.summary.shown_budget_left == page.summary.budget_left
-
-
-def test_a_blip_is_listed_by_its_title_and_is_not_an_incident() -> None:
-    blip = replace(
-        outage(at(1, 9), 6, 6, "", 502, service="shop"),
-        severity="watch",
-        paged_at=None,
-        closed_reason="blip",
-    )
-    report = report_of(blip)
-    (page,) = build_headlines(report)
-    assert (len(page.blips), page.outages) == (1, ())
-    assert "shop: HTTP 502 on GET /health" in render(report)
-    assert "1 incident" not in render(report)
-    assert "1 outage too short to page" in render_mail_body(report, "")[0]
 
 
 def test_a_grouped_incident_is_on_the_page_of_each_service() -> None:
