@@ -74,4 +74,5 @@ def record_expiry(trace: Trace, chain: Chain, min_days: float | None, at: float)
     """Record in ``trace`` the days that the chain has left at UTC time ``at``, and any warning."""
     if chain:
         trace.certificate_days = (chain[0].expires_at - at) / DAY_SECONDS
+        trace.certificate_expires_at = chain[0].expires_at
         trace.warning = expiry_warning(chain, min_days, at)

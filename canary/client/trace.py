@@ -38,6 +38,7 @@ class Trace(msgspec.Struct):
     http_ms: float | None = None
     certificate_days: float | None = None
     """Days until the first certificate of the chain expires. Only checks set it."""
+    certificate_expires_at: float | None = None
     warning: Verdict | None = None
     """A problem that needs attention although the attempt succeeded."""
     attributes: dict[str, str] | None = None

@@ -25,6 +25,7 @@ from canary.schedule.plan import Cell, Host
 from canary.schedule.schedule import Missed
 from canary.self_check.selfcheck import CHECK_SECONDS, LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT, CERTIFICATE_REPEAT_SECONDS, fitting
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, NO_NETWORK, OWN_FAULTS, STILL_RUNNING
@@ -101,6 +102,7 @@ class Recorder:
             service.name: latency_bounds(service.slow_ms) for service in inventory.services.values() if service.slow_ms
         }
         self._counters.clear()
+        self._expiry_sent_at: dict[tuple[Cell, float], float] = {}
 
     def record(self, result: ProbeResult) -> str | None:
         """Count the result. If it is discarded because this host stalled or is at fault, return the reason."""
@@ -117,7 +119,8 @@ class Recorder:
             stats.success(bucket, total_ms / 1000)
             bounds = self._latency_bounds.get(result.table)
             counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
-            if trace.steps or (trace.warning is not None and self._admit_warning(result, trace.warning)):
+            has_expiry = self._attach_expiry(result)
+            if trace.steps or (trace.warning is not None and self._admit_warning(result, trace.warning)) or has_expiry:
                 reported = msgspec.structs.replace(result, verdict=trace.warning or verdict)
                 counter.warning(self._observation(reported, path))
             if self._counts.is_full:
@@ -147,6 +150,22 @@ class Recorder:
             may_be_lost = result.level is Level.ATTEMPT and stalls.has_stood_still(*span, timeout)
             return HOST_LAG if may_be_lost or stalls.explains_timeout(*span, timeout) else None
         return HOST_LAG if verdict.reason in DROPPED_CONNECTION and stalls.has_stood_still(*span) else None
+
+    def _attach_expiry(self, result: ProbeResult) -> bool:
+        """Add the certificate's expiry to a success if it is new or due again, and return whether it was."""
+        trace = result.trace
+        if (expires_at := trace.certificate_expires_at) is None:
+            return False
+        if (
+            result.intended - self._expiry_sent_at.get((result.cell, expires_at), -math.inf)
+            < CERTIFICATE_REPEAT_SECONDS
+        ):
+            return False
+        if len(self._expiry_sent_at) >= MAX_CACHED_SERIES:
+            self._expiry_sent_at.clear()
+        self._expiry_sent_at[result.cell, expires_at] = result.intended
+        trace.attributes = fitting((trace.attributes or {}) | {CERTIFICATE_EXPIRES_AT: f"{expires_at:.0f}"})
+        return True
 
     def _admit_warning(self, result: ProbeResult, warning: Verdict) -> bool:
         """Return False if a check has reported the same warning recently."""

@@ -293,6 +293,7 @@ def keep_earliest_expiry(trace: Trace, other: Trace) -> None:
     days = other.certificate_days
     if days is not None and (trace.certificate_days is None or days < trace.certificate_days):
         trace.certificate_days, trace.warning = days, other.warning or trace.warning
+        trace.certificate_expires_at = other.certificate_expires_at
     trace.warning = trace.warning or other.warning
 
 

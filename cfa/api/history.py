@@ -1,4 +1,4 @@
-"""Serve ``GET /v1/history``: availability and latency graphs of services, summed over all collectors (shell).
+"""Serve ``GET /v1/history``: uptime, probe and latency graphs of services, summed over all collectors (shell).
 
 The data comes from each collector's ledger (its stored counts). The ledger counts in five-minute intervals, so
 shorter steps come from the alarm engine's own counts of the last hour. Graphs are cached briefly so that many viewers
@@ -113,6 +113,8 @@ class HistoryApi:
         for incident in await self._services.incidents(starts.start, lambda incident: incident.evidence.failures > 0):
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
+        await self._services.uptime.refresh()
+        book = self._services.uptime.book()
         for name in names:
             slow_ms = slow.limit_ms if (slow := self._engine.config.objectives.slow.get(name)) else None
             if is_fine:
@@ -121,10 +123,18 @@ class HistoryApi:
             else:
                 graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
             cached.graphs[name] = graph | {
+                **history.uptime_graph(book.timeline(name) if self._has_uptime(name) else None, starts),
                 "interval_seconds": self._engine.config.services.get(name),
                 "incidents": history.incident_spans(incidents[name], name, starts),
             }
             await asyncio.sleep(0)
+
+    def _has_uptime(self, name: str) -> bool:
+        """Return whether a service has checks or only counters. Asking the board would build it for all services."""
+        catalogue, service = self._services.catalogue, self._engine.config.inventory.services.get(name)
+        if name == catalogue.store or (service and not service.is_measured):
+            return False
+        return catalogue.numbers.get(name) in catalogue.checked or not catalogue.scopes_of(name)
 
     async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[dict[str, Any]] | None:
         """Return a service's probes by location; None if a collector has graphs but not these, as older ones do."""

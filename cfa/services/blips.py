@@ -25,6 +25,7 @@ def blips_view(blips: Sequence[Incident], inventory: Inventory) -> dict[str, Any
             "first_failure_at": blip.first_failure_at,
             "closed_at": blip.closed_at,
             "duration_seconds": blip.duration_seconds,
+            "downtime_seconds": blip.affected[0].downtime_seconds if blip.affected else None,
         }
         for blip in blips[:MAX_LISTED_BLIPS]
     ]

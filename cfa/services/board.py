@@ -36,8 +36,6 @@ from cfa.statistics.windows import BAD, GOOD
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
 
-__all__ = ["STATES", "ServiceBoard", "windows_view"]
-
 RATE_STEP_SECONDS = 10
 MAX_RANKED = 100
 _NUMBER = re.compile(r"[0-9]+")

@@ -1,8 +1,8 @@
 """Compute how much of a service's error budget is left, and when it will be spent (pure).
 
 There are two denominators. The *full* budget is the failures that the objective allows in 30 days of planned probes;
-people are shown this one. The *earned* budget is the failures that it allows among the attempts made so far. A service
-without planned probes has only the earned budget, which then stands in for the full one.
+people see it only where there is no uptime, as for the store. The *earned* budget is the failures that it allows among
+the attempts made so far. It stands in for the full one if a service has no planned probes.
 """
 
 from collections.abc import Sequence

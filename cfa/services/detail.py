@@ -72,6 +72,8 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, An
         run = evaluator.checks.journey_runs.latest(check.id)
         yield {
             "id": check.id,
+            "request": check.request,
+            "certificate_expires_at": evaluator.expiring_certificates.dates.expires_at(check.id),
             "interval_seconds": check.interval_seconds,
             "timeout_seconds": check.timeout_seconds,
             "locations": list(evaluator.config.inventory.locations_of(check)),

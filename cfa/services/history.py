@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from cfa.incidents.incident import Incident
+from cfa.services.uptime import Timeline, Uptime
 from cfa.statistics.matrix import BUCKETS, quantile
 from cfa.statistics.windows import Counts
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -87,6 +88,19 @@ def build_fine_graph(
     }
 
 
+def uptime_graph(timeline: Timeline | None, starts: range) -> dict[str, Any]:
+    """Return the uptime and downtime per step; None for unwatched steps, and for a service without a timeline."""
+    if timeline is None:
+        return {"uptime": None, "downtime_seconds": None, "uptime_estimated": False}
+    first, unwatched = timeline.watched[0][0] if timeline.watched else starts.stop, Uptime()
+    steps = [timeline.uptime(at, at + starts.step, 1.0) if at + starts.step > first else unwatched for at in starts]
+    return {
+        "uptime": [step.uptime for step in steps],
+        "downtime_seconds": [step.downtime_seconds for step in steps],
+        "uptime_estimated": any(step.uptime_estimated for step in steps),
+    }
+
+
 def _sum_by_step(starts: range, points: Sequence[Point], source: int | None, width: int) -> Counts:
     sums = np.zeros((len(starts), width), np.int64)
     for point in points:
@@ -121,8 +135,10 @@ def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -
     for incident in incidents:
         part = next((part for part in incident.affected if part.service == service), None)
         severity = incident.severity if part is None or part.was_due else "watch"
+        recovered_at = part.recovered_at if part else None
         periods += [
             {"id": incident.id, "severity": severity, "start": start, "end": end}
+            | ({"recovered_at": recovered_at} if end is None and recovered_at else {})
             for start, end in incident.outages(service)
             if start < starts.stop and (end is None or end >= starts.start)
         ]

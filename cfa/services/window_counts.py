@@ -37,6 +37,7 @@ def subject_counts(counter_set: CounterSet) -> Counts:
 
 
 def keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
+    """Return one of the catalogue's indexes as two arrays."""
     return np.fromiter(owners, np.int64), np.fromiter(owners.values(), np.int64)
 
 

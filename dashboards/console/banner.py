@@ -87,15 +87,19 @@ def _no_data_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
 def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Banner:
     """Return the banner for open incidents: a failure if one is paging, otherwise a warning."""
     count = len(open_incidents) or status.incidents_open
-    paging = [incident for incident in open_incidents if incident.severity == "page"]
-    shown = paging or list(open_incidents)
+    failing = [incident for incident in open_incidents if not incident.works_since]
+    paging = [incident for incident in failing if incident.severity == "page"]
+    shown = paging or failing or list(open_incidents)
     detail = "; ".join(title_of(incident) for incident in shown[:3])
+    if shown and not failing:
+        recovery = wording.recovered(max(incident.works_since or 0.0 for incident in shown), status.at)
+        return Banner("warn", "✓", wording.capital(recovery), detail)
     if shown and shown[0].first_failure_at is not None:
         detail += f", for {wording.duration(status.at - shown[0].first_failure_at)}"
     if paging or not open_incidents:
         return Banner("failing", "✕", wording.plural(count, "incident"), detail)
-    kind = "ticket" if any(incident.severity == "ticket" for incident in open_incidents) else "warning"
-    return Banner("warn", "!", wording.plural(count, kind), f"{detail}. Nobody was paged.")
+    kind = "ticket" if any(incident.severity == "ticket" for incident in failing) else "warning"
+    return Banner("warn", "!", wording.plural(len(failing), kind), f"{detail}. Nobody was paged.")
 
 
 def _recent_breach_note(status: Status) -> str:

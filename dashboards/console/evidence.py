@@ -95,7 +95,7 @@ def _interval(incident: Incident) -> str:
     if not evidence.attempts or evidence.share_low is None or not evidence.share_high:
         return ""
     low, high = wording.small_percent(evidence.share_low), wording.small_percent(evidence.share_high)
-    return f"{low} to {high} (95 % interval)"
+    return f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}: {low} to {high} (95 % interval)"
 
 
 def _confidence(incident: Incident) -> str:

@@ -61,7 +61,8 @@ def fit(series: Series) -> Series:
 
 
 def _take(series: Series, first: int, end: int) -> Series:
-    columns = {name: getattr(series, name)[first:end] for name in ("good", "bad", "p50_ms", "p99_ms")}
+    names = ("good", "bad", "uptime", "downtime_seconds", "p50_ms", "p99_ms")
+    columns = {name: values[first:end] for name in names if (values := getattr(series, name))}
     return replace(series, start=series.start + first * series.step, **columns)
 
 
@@ -76,22 +77,29 @@ def _hold(series: Series, values: Sequence[float | None]) -> list[float | None]:
 
 
 def _ratios(series: Series) -> list[float | None]:
+    if series.uptime and series.has_uptime:
+        return series.uptime
     return _hold(series, [good / (good + bad) if good + bad else None for good, bad in _counts(series)])
 
 
 def availability(series: Series, objective: float | None) -> Graph:
-    """Build the graph of the fraction of good attempts."""
+    """Build the graph of uptime, or else of the fraction of good attempts."""
     ratios = _ratios(series)
     lowest = min((ratio for ratio in ratios if ratio is not None), default=None)
     floor = next(
         (candidate for candidate in FLOORS if candidate < min(1.0 if lowest is None else lowest, objective or 1.0)), 0.0
     )
+    summary = "no data" if lowest is None else f"lowest {wording.percent_short(lowest)}"
+    if series.has_uptime:
+        summary = wording.downtime(
+            sum(filter(None, series.downtime_seconds or ())), is_estimate=series.uptime_estimated
+        )
     return Graph(
         lines={"availability": _svg_path(ratios, floor, 1.0)},
         bands=_bands(series),
         limit=None if objective is None else _height(objective, floor, 1.0),
         axis=[wording.objective(round(value, 6)) for value in (1.0, (1 + floor) / 2, floor)],
-        summary="no data" if lowest is None else f"lowest {wording.percent_short(lowest)}",
+        summary=summary,
     )
 
 
@@ -113,6 +121,12 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
     )
 
 
+def latest_latency(series: Series) -> str:
+    """Return the latest median and 99th percentile, to stand beside a graph without an axis."""
+    p50, p99 = (next(filter(None, reversed(values)), None) for values in (series.p50_ms, series.p99_ms))
+    return "no data" if p50 is None else f"{wording.milliseconds(p50)}, p99 {wording.milliseconds(p99)}"
+
+
 def length(series: Series) -> float:
     """Return the time that a series covers, in seconds."""
     return series.step * len(series.good)
@@ -130,8 +144,7 @@ def ticks(series: Series, zone: str) -> list[str]:
 
 def readings(series: Series, zone: str) -> Iterator[str]:
     """Yield a text description of each data point."""
-    for index, ((good, bad), p50, p99) in enumerate(zip(_counts(series), series.p50_ms, series.p99_ms, strict=False)):
-        text = f"{wording.percent(good / (good + bad))} of {wording.whole(good + bad)}" if good + bad else "no data"
+    for index, (text, p50, p99) in enumerate(zip(_step_texts(series), series.p50_ms, series.p99_ms, strict=False)):
         times = "" if p99 is None else f", p50 {wording.milliseconds(p50)}, p99 {wording.milliseconds(p99)}"
         at = series.start + index * series.step
         yield f"{wording.day(at, zone)} {wording.moment(at, zone)}: {text}{times}"
@@ -141,12 +154,21 @@ def days(series: Series, objective: float | None) -> list[tuple[str, str]]:
     """Return the mood (colour) and tooltip of each UTC day's bar. There are none until a second day has data."""
     if len(crop(series).good) < 2 or series.first_step is None:
         return []
-    series, bars = crop(series, DAY_BARS_MIN), []
-    for index, (good, bad) in enumerate(_counts(series)):
-        ratio = good / (good + bad) if good + bad else None
-        text = "no data" if ratio is None else wording.percent(ratio)
-        bars.append((_mood(ratio, objective or 1.0), f"{wording.day(series.start + index * series.step)}: {text}"))
-    return bars
+    series = crop(series, DAY_BARS_MIN)
+    return [
+        (_mood(ratio, objective or 1.0), f"{wording.day(series.start + index * series.step)}: {text}")
+        for index, (ratio, text) in enumerate(zip(_ratios(series), _step_texts(series), strict=False))
+    ]
+
+
+def _step_texts(series: Series) -> list[str]:
+    if series.has_uptime:
+        steps = zip(series.uptime or (), series.downtime_seconds or (), strict=False)
+        return ["no data" if down is None else f"{wording.percent(up)}, {wording.downtime(down)}" for up, down in steps]
+    return [
+        f"{wording.percent(good / (good + bad))} of {wording.whole(good + bad)}" if good + bad else "no data"
+        for good, bad in _counts(series)
+    ]
 
 
 def _mood(ratio: float | None, objective: float) -> str:
@@ -194,7 +216,8 @@ def _bands(series: Series) -> list[Band]:
     scale = 100 / length(series)
     for incident in series.incidents:
         left = max(0.0, (incident.start - series.start) * scale)
-        right = 100.0 if incident.end is None else min(100.0, (incident.end - series.start) * scale)
+        end = incident.recovered_at or incident.end
+        right = 100.0 if end is None else min(100.0, (end - series.start) * scale)
         if right > 0 and left <= 100:
             width = max(BAND_WIDTH_MIN, right - left)
             x = min(max(0.0, (left + right - width) / 2), 100 - width)

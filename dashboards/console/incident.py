@@ -21,12 +21,13 @@ class IncidentCard:
 
     ``mood`` selects the colour: ``failing`` (paging), ``warn`` (open), ``healthy`` (recovered) or ``unknown`` (closed
     without proof of recovery). ``brief`` has the start time, the failure ratio and the ``chips`` in one line.
-    ``is_muted`` is true if the incident was muted and never paged.
+    ``is_muted`` is true if the incident was muted and never paged. ``recovery`` is empty unless it is held open.
     """
 
     mood: str
     severity: str
     state: str
+    recovery: str
     title: str
     duration: str
     brief: str
@@ -37,14 +38,17 @@ class IncidentCard:
 def card(incident: Incident, now: float, zone: str) -> IncidentCard:
     """Build an incident's summary."""
     if incident.state == "open":
-        mood, state = "failing" if incident.severity == "page" else "warn", "open"
+        mood, state = "failing" if incident.severity == "page" and not incident.works_since else "warn", "open"
     elif incident.may_still_fail:
         mood, state = "unknown", "merged" if incident.folded_into else "closed"
     else:
         mood, state = "healthy", "resolved"
     chips = _chips(incident, zone)
     brief = [wording.capital(wording.since(incident.started_at, now, zone))]
-    if incident.evidence.attempts:
+    recovery = wording.recovered(incident.works_since, now) if incident.works_since else ""
+    if recovery:
+        brief = [wording.capital(recovery), *([wording.downtime(incident.downtime)] if incident.downtime else [])]
+    elif incident.evidence.attempts:
         brief.append(
             f"{failure_ratio(incident)} of these requests {'are slow' if incident.category == 'latency' else 'fail'}"
         )
@@ -52,6 +56,7 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
         mood=mood,
         severity="blip" if incident.is_blip else incident.severity,
         state=state,
+        recovery=recovery,
         title=title_of(incident),
         duration=duration_of(incident, now),
         brief=" · ".join([*brief, *chips]),
@@ -69,7 +74,7 @@ def duration_of(incident: Incident, now: float) -> str:
     """Format the length of the outage, so far if it goes on."""
     if incident.duration_seconds is not None:
         return wording.duration(incident.duration_seconds)
-    return wording.duration((incident.closed_at or now) - incident.started_at)
+    return wording.duration((incident.closed_at or incident.works_since or now) - incident.started_at)
 
 
 def failure_ratio(incident: Incident) -> str:

@@ -7,6 +7,8 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from msgspec.structs import replace
+
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
 from dashboards.console.payloads.incidents import AffectedService, ExampleAttempt, Incident, TimelineEvent
@@ -105,7 +107,11 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
     events = [event.event for event in incident.timeline]
     return IncidentPage(
-        facts=(_duration_fact(incident, now), *_impact_facts(incident), _notified_fact(incident)),
+        facts=(
+            _duration_fact(incident, now),
+            *(_downtime_facts(incident, services) or _request_facts(incident, own)),
+            _notified_fact(incident),
+        ),
         next_steps=_next_steps(incident),
         contacts=tuple(service for service in own if service.runbook or service.owner),
         responses=_responses(incident),
@@ -114,6 +120,13 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
         timeline=tuple(_timeline_row(event, incident) for event in incident.timeline),
         has_public_update=events.count("published") > events.count("retracted"),
     )
+
+
+def with_recovery(incident: Incident, services: Mapping[str, Service]) -> Incident:
+    """Add the time at which a job succeeded again, which only its service's row has."""
+    times = (each.recovered_at for row in services.values() for each in row.incidents if each.id == incident.id)
+    is_whole = incident.state == "open" and not incident.affected
+    return replace(incident, recovered_at=next(times, None)) if is_whole else incident
 
 
 def services_of(incident: Incident) -> list[str]:
@@ -142,7 +155,11 @@ def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:
 def _duration_fact(incident: Incident, now: float) -> Fact:
     if incident.state == "open":
         paged = incident.paged_at and f", paged after {wording.duration(incident.paged_at - incident.started_at)}"
-        return Fact("Duration", duration_of(incident, now), f"so far{paged or ''}")
+        return Fact(
+            "Duration",
+            duration_of(incident, now),
+            f"{'until it recovered' if incident.works_since else 'so far'}{paged or ''}",
+        )
     return Fact("Duration", duration_of(incident, now), _reason_text(incident.closed_reason))
 
 
@@ -150,15 +167,29 @@ def _reason_text(reason: str | None) -> str:
     return REASON_TEXTS.get(reason or "") or wording.phrase(reason)
 
 
-def _impact_facts(incident: Incident) -> list[Fact]:
-    """Return the failure ratio and the error budget spent, as far as the incident has them."""
+def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
+    """Return the downtime of the service that was down longest, and its part of the budget; nothing without one."""
+    if not (seconds := incident.downtime):
+        return []
+    name = next(part.service for part in incident.affected if part.downtime_seconds == seconds)
+    service = services.get(name) or Service(name=name)
+    whose = f"of {service.label}{', the longest' if len(incident.affected) > 1 else ''}"
+    planned = ", before any planned work is taken out" if service.planned_downtime_seconds else ""
+    facts = [Fact("Downtime", wording.duration(seconds), whose + planned)]
+    if allowed := service.downtime_allowed_seconds:
+        whole = f"of {wording.duration(allowed)} in 30 days{planned}"
+        facts.append(Fact("Error budget used", budget_percent(seconds / allowed), whole))
+    return facts
+
+
+def _request_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
+    """Return the failure ratio, and for a database the error budget spent."""
     evidence, facts = incident.evidence, []
     if evidence.attempts:
         counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}"
         facts.append(Fact("Slow" if incident.category == "latency" else "Failed", failure_ratio(incident), counts))
-    if evidence.budget_burned:
-        whose = ", for the worst service" if len(incident.affected) > 1 else ""
-        facts.append(Fact("Error budget used", budget_percent(evidence.budget_burned), f"of 30 days' budget{whose}"))
+    if evidence.budget_burned and not (incident.affected or any(service.has_uptime for service in own)):
+        facts.append(Fact("Error budget used", budget_percent(evidence.budget_burned), "of 30 days' budget"))
     return facts
 
 
@@ -221,22 +252,24 @@ def result_of(example: ExampleAttempt) -> str:
 
 
 def _own_service(incident: Incident, service: Service, now: float) -> Related:
-    """Describe a service's part in the incident. If there are several, each has its own duration and budget cost."""
+    """Describe a service's part in the incident. If there are several, each has its own duration and downtime."""
     part = next((part for part in incident.affected if part.service == service.name), None)
-    if part is None or len(incident.affected) == 1:
+    if part is None or len(incident.affected) == 1 or "observer_zone" in incident.scope:
         display = overview.state(service)
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
-    is_over = part.state == "recovered"
+    is_over = part.state == "recovered" or (part.recovered_at and service.state == "ok")
     mood = "healthy" if is_over else "failing" if (part.state, incident.severity) == ("failing", "page") else "warn"
     return Related(service.name, service.label, mood, " · ".join(_part_details(incident, part, now)))
 
 
 def _part_details(incident: Incident, part: AffectedService, now: float) -> list[str]:
     details = [part.summary] if part.summary else []
-    if part.since is not None:
+    if part.recovered_at and part.state != "recovered":
+        details.append(wording.recovered(part.recovered_at, now))
+    elif part.since is not None:
         length = wording.duration((part.until or incident.ended_at or now) - part.since)
         details.append(f"back after {length}" if part.state == "recovered" else f"for {length}")
-    details += [f"{budget_percent(part.budget_burned)} of its budget"] if part.budget_burned else []
+    details += [wording.downtime(part.downtime_seconds)] if part.downtime_seconds else []
     return details + ([f"acknowledged by {part.acknowledged_by}"] if part.acknowledged_by else [])
 
 

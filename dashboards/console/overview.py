@@ -90,8 +90,9 @@ def headline(response: Services, problem: str | None, fleet_warnings: Sequence[s
 
 
 def _urgency(candidate: Incident) -> tuple[bool, ...]:
-    """Return a sort key that puts pages first, and among those the ones that are neither muted nor acknowledged."""
+    """Return a sort key that puts what still fails first, then pages, and then those neither muted nor acknowledged."""
     return (
+        bool(candidate.works_since),
         candidate.severity != "page",
         candidate.severity != "ticket",
         bool(candidate.muted_by),
@@ -99,13 +100,16 @@ def _urgency(candidate: Incident) -> tuple[bool, ...]:
     )
 
 
-def split_rows(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence[Service]]:
-    """Split services into those that get a row and the healthy rest, which share a line.
+def split_rows(response: Services) -> tuple[Sequence[Service], Sequence[Service]]:
+    """Split services into those that get a row and the healthy rest, which share a line unless all fit on one page.
 
     If all are healthy, the first few keep their rows.
     """
-    troubled = sum(service.state != "ok" for service in services)
-    rows = troubled if troubled and len(services) > HEALTHY_ROWS else HEALTHY_ROWS
+    services = response.services
+    if response.total <= len(services):
+        return services, []
+    troubled = sum(service.state != "ok" or bool(service.incidents) for service in services)
+    rows = troubled or HEALTHY_ROWS
     return services[:rows], services[rows:]
 
 
@@ -153,7 +157,9 @@ def period(service: Service, zone: str = "UTC") -> str:
 
 def cause(service: Service) -> str:
     """Return the title of the service's worst incident, without the service name that its row already shows."""
-    return incident.title_of(service.incidents[0]).removeprefix(f"{service.label}: ").removeprefix(f"{service.name}: ")
+    worst = service.incidents[0]
+    title = incident.title_of(worst).removeprefix(f"{service.label}: ").removeprefix(f"{service.name}: ")
+    return f"Note: {title}" if worst.is_note else f"Was: {title}" if worst.recovered_at else title
 
 
 def budget(service: Service, now: float) -> str:
@@ -161,6 +167,12 @@ def budget(service: Service, now: float) -> str:
     left = service.budget_left
     if left is None:
         return "Budget unknown"
+    if service.has_uptime:
+        allowed = service.downtime_allowed_seconds or 0.0
+        rest = round(allowed) - round(service.downtime_seconds or 0.0)
+        if left < 0:
+            return f"{wording.duration(max(1, -rest))} over the budget of {wording.duration(allowed)}"
+        return f"Budget: {wording.duration(rest)} left of {wording.duration(allowed)}"
     if left <= 0:
         return f"Overspent: {wording.times(1 - left)} the failures allowed" if left < 0 else "Budget used up"
     text = f"{int(round(left * 100, 6)) or '<1'}{wording.THIN}% of budget left"

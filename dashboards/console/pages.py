@@ -73,7 +73,7 @@ class OperatorPages:
             if isinstance(error, Standby) or not is_first_screen:
                 raise
             response, problem = self._last_home_page or Services(at=time.time()), str(error)
-        rows, folded = overview.split_rows(response.services) if is_first_screen else (response.services, [])
+        rows, folded = overview.split_rows(response) if is_first_screen else (response.services, [])
         is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
         names, wait = [row.name for row in rows], None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
         hours, days, details, figures, fleet = await asyncio.gather(
@@ -146,6 +146,7 @@ class OperatorPages:
             self._simultaneous(incident),
             self._histories.get(graphed, HistoryQuery(start=start, end=end)),
         )
+        incident = incident_page.with_recovery(incident, services)
         values = {"incident": incident, "now": now, "services": services, "graphed": graphed, "series": series}
         views = {"page": incident_page.build(incident, services, others, now), "evidence": evidence.build(incident)}
         own = narrowed(incident, request.query.get("services", ""))
@@ -176,7 +177,9 @@ class OperatorPages:
         windows = await self._read("/v1/maintenance", Mutes)
         silences = await self._read("/v1/silences", Mutes)
         response = await self._read(f"/v1/services?{_encode_query(limit=200)}", Services)
+        notices = await self._read_optional("/v1/notices", Mutes) or Mutes()
         choices = {
+            "notices": notices.notices,
             "names": sorted(row.name for row in response.services if row.kind == "service"),
             "zones": await asyncio.to_thread(_time_zones),
         }

@@ -65,6 +65,19 @@ def _check_tile(service: Service, check: Check, location: str, result: CheckResu
     return Tile("ok", MARKS["ok"], "healthy", "" if median is None else wording.milliseconds(median), title)
 
 
+def certificates(service: Service, now: float, zone: str) -> list[str]:
+    """Say when the service's certificates expire, soonest first. If there are several, name the checks of each."""
+    checks, lines = defaultdict(list), []
+    for check in service.checks:
+        if check.certificate_expires_at is not None:
+            checks[check.certificate_expires_at].append(check.id)
+    for at, names in sorted(checks.items()):
+        date = wording.date(at, zone)
+        text = f"Expires on {date}, in {wording.roughly(at - now)}" if at > now else f"Expired on {date}"
+        lines.append(f"{text} ({few(names)})" if len(checks) > 1 else text)
+    return lines
+
+
 def failed_checks(series: Series | None, location: str) -> str:
     """Name the checks that failed from a location, worst first, if the service has several."""
     counts = (series and series.locations) or []
@@ -101,6 +114,8 @@ def explain_shortfall(service: Service, figures: ByLocation | None, span: str, z
     if service.state != "ok" or not service.is_below_objective:
         return ""
     failures = wording.plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
+    if service.has_uptime:
+        failures, figures = f"{wording.duration(service.downtime_seconds)} of downtime", None
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
     locations = [row for row in figures.probing if row.availability is not None] if figures else []
     if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
@@ -109,6 +124,6 @@ def explain_shortfall(service: Service, figures: ByLocation | None, span: str, z
         sentences.append(
             f"There was no incident, only {wording.plural(service.blips_total, 'blip')} too short to page."
         )
-    elif incidents == 0:
+    elif incidents == 0 and not service.has_uptime:
         sentences.append("There was no incident: the failures were too few or too scattered to count as an outage.")
     return " ".join(sentences)

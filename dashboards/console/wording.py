@@ -149,6 +149,17 @@ def since(at: float, now: float, zone: str) -> str:
     return f"since {moment(at, zone) if now - at < 86400 else day(at, zone)} ({duration(now - at)})"
 
 
+def downtime(seconds: float, *, is_estimate: bool = False) -> str:
+    """Format a downtime: ``down 4 min 10 s``, ``no downtime``. It is never rounded to nothing."""
+    text = f"down {duration(seconds)}" if seconds >= 1 else "down under 1 s" if seconds else "no downtime"
+    return f"{text} (estimated)" if is_estimate else text
+
+
+def date(at: float, zone: str) -> str:
+    """Format a date as ``23 Nov 2026``."""
+    return f"{_local(at, zone):%-d %b %Y}"
+
+
 def recovered(at: float, now: float) -> str:
     """Describe a recovery that has yet to last: ``recovered 3 min ago; watching``."""
     return f"recovered {roughly(now - at)} ago; watching"

@@ -12,6 +12,10 @@ REDIRECTED_TO = "redirected_to"
 """The URL that failed, if redirects led there."""
 STEPS = "steps"
 """The times of a journey's steps (:mod:`fivenines_core.wire.steps`)."""
+CERTIFICATE_EXPIRES_AT = "certificate_expires_at"
+"""The first expiry in a successful check's certificate chain, in whole UTC epoch seconds."""
+CERTIFICATE_REPEAT_SECONDS = 300.0
+"""An unchanged expiry is sent again after this time."""
 
 MAX_ATTRIBUTES = 16
 MAX_KEY_CHARS = 64

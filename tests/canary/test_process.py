@@ -731,6 +731,8 @@ async def test_a_certificate_that_ends_soon_is_told_beside_the_success(tmp_path:
     warnings = [(reading.series.host, warning.reason) for reading in readings for warning in reading.failures]
     assert {reason for _, reason in warnings} == {"certificate_expires_soon"}
     assert len(warnings) == len(set(warnings))
+    for result in (result for reading in readings for result in reading.failures):
+        assert int(result.attributes["certificate_expires_at"]) - result.at == pytest.approx(3 * 86_400, abs=600)
 
 
 async def test_a_zone_of_any_name_has_a_port_by_its_place(monkeypatch: pytest.MonkeyPatch) -> None:

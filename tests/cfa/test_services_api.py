@@ -59,6 +59,7 @@ async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: P
                 found = (await get(config, f"/v1/history?service=shop&service=store&service=new&range={span}"))[1]
                 (shop, bundled, new), step = found["services"].values(), int(now - found["start"]) // found["step"]
                 assert (shop["good"][step], shop["bad"][step], bundled["good"][step]) == (30, 3, 2)
+                assert (bundled["uptime"], new["uptime"]) == (None, [None] * steps)
                 assert (shop["good"].count(None), new["bad"]) == (steps - 1, [None] * steps)
             assert (shop["p50_ms"][step], shop["p99_ms"][step], found["ledgers_missing"]) == (15, 19.9, [down])
             assert shop["incidents"] == [{"id": "i-a", "severity": "page", "start": now - 61.5, "end": now - 30}]
@@ -80,6 +81,7 @@ async def test_recent_history_has_short_steps_and_counts_by_location(tmp_path: P
         assert (found["start"], found["step"]) == (now - 30, 10)
         assert (shop["good"][:4], shop["bad"][:4]) == ([None, 10, None, 4], [None, 0, None, 6])
         assert shop["p50_ms"][:4] == [None, 15, None, 15]
+        assert len(shop["uptime"]) == len(shop["downtime_seconds"]) == len(shop["good"])
         assert shop["locations"] == [
             {"location": "az1", "check": "shop", "good": 10, "bad": 0},
             {"location": "az2", "check": "shop", "good": 4, "bad": 6},

@@ -9,8 +9,9 @@ from cfa.services.history import step_starts, steps_between
 from tests.dashboards import samples
 
 INCIDENT_ID = "i-service-shop-zone-az1"
-OUTAGES = {"shop": {0: 250, 50_000: 90, 16 * 86_400: 500, 61 * 86_400: 3_000}, "carts": {23 * 86_400: 400}}
+OUTAGES = {"shop": {0: 250, 50_000: 80, 16 * 86_400: 500, 61 * 86_400: 3_000}, "carts": {23 * 86_400: 400}}
 """The length of each outage, by the seconds since its end."""
+NO_UPTIME = dict.fromkeys(("uptime", "downtime_seconds", "downtime_budget_remaining"))
 
 
 def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
@@ -20,6 +21,8 @@ def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
         "name": name, "state": "ok", "since": None, "incidents": [], "source": "canaries", "objective": 0.999, "slow_ms": 200,
         "good": total - bad, "bad": bad, "availability": 1 - bad / total, "budget_remaining": 1 - bad / total / 0.001,
         "page_after_seconds": 45.0, "page_after_reason": "objective",
+        "uptime_verdict": "met", "uptime_estimated": False, "watched_seconds": total, "planned_seconds": 0, "planned_downtime_seconds": 0,
+        "has_uptime": True, "uptime": 1 - bad / total, "downtime_seconds": bad, "downtime_allowed_seconds": 2_592, "downtime_budget_remaining": 1 - bad / 2_592,
     } | changes  # fmt: skip
 
 
@@ -41,7 +44,7 @@ def outage(now: float, **changes: Any) -> dict[str, Any]:
 
 def bad_night(now: float = samples.NOW) -> dict[str, Any]:
     """A state like those of :mod:`samples`, with services, a maintenance window and a report."""
-    down = outage(now)
+    down = outage(now, affected=[{"service": "shop", "since": now - 250, "downtime_seconds": 250}])
     slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", services=["carts"], title="carts: slow responses")  # fmt: skip
     over = outage(
         now - 50_000,
@@ -65,7 +68,7 @@ def bad_night(now: float = samples.NOW) -> dict[str, Any]:
             needs=["login"],
         ),
         row("carts", 400, state="degraded", since=now - 3_250, incidents=[slow]),
-        row("invoices", state="unknown", good=0, availability=None, budget_remaining=None),
+        row("invoices", state="unknown", good=0, availability=None, budget_remaining=None, **NO_UPTIME),
         *(
             row(name, 11 * (6 - n))
             for n, name in enumerate(("search", "login", "images", "mail", "api", "maps", "docs"))
@@ -79,7 +82,9 @@ def bad_night(now: float = samples.NOW) -> dict[str, Any]:
 
 def rows_of(answers: dict[str, Any]) -> list[dict[str, Any]]:
     """A state that names no services has the store."""
-    return answers.get("services", [row("store", 20, state="failing" if answers["open"] else "ok")])
+    return answers.get(
+        "services", [row("store", 20, state="failing" if answers["open"] else "ok", has_uptime=False, **NO_UPTIME)]
+    )
 
 
 def listing(answers: dict[str, Any], search: str) -> dict[str, Any]:
@@ -110,6 +115,8 @@ def history(query: Any, now: float) -> dict[str, Any]:
         series = {
             "good": [min(step, int(now - at)) - n for at, n in zip(starts, bad, strict=True)],
             "bad": bad,
+            "uptime": [1 - n / max(1, min(step, now - at)) for at, n in zip(starts, bad, strict=True)],
+            "downtime_seconds": bad,
             "p50_ms": p50,
             "p99_ms": p99,
         }

@@ -105,15 +105,16 @@ async def test_an_outage_has_the_duration_and_cost_of_its_notification() -> None
     page, listing, service = await pages(answers, f"/incidents/{resolved.id}", "/incidents", "/services/shop")
     assert not missing(page, f"Duration {lasted}", f"Error budget used {cost}", "Page, resolved")
     assert not missing(listing, f"resolved after {lasted}")
-    assert not missing(service, f"resolved after {lasted}")
+    assert not missing(service, f"resolved after {lasted}", "of downtime since", "Healthy now, but below its objective")
 
 
-async def test_a_healthy_service_below_its_objective_says_why() -> None:
+async def test_failed_probes_of_one_location_are_no_downtime() -> None:
     story = Story({"cache": {}}, locations=world.ZONES)
     story.run(60, lambda probe: probe.location == "az1" and probe.second in (5, 25))
     counts = [{"location": name, "check": "cache", "good": 58, "bad": 2 * (name == "az1")} for name in world.ZONES]
     (page,) = await pages(answers_of(story.evaluator, counts), "/services/cache")
-    assert not missing(page, "because of 2 failed probes", "only az1 saw failures", "There was no incident")
+    assert not missing(page, "100 % uptime", "No downtime", "Probes that succeeded")
+    assert "below its objective" not in page
     assert not missing(page, "az1 96.66 % 2 of 60", "Pages after", "0 in 30 days")
 
 

@@ -21,11 +21,12 @@ def listed(rows: list[Any], *incidents: Any) -> Services:
     return convert(listing(state("well") | {"services": rows, "open": incidents}, ""), Services)
 
 
-@pytest.mark.parametrize(("troubled", "well", "rows"), [(0, 1, 1), (1, 2, 3), (0, 9, 4), (2, 9, 2), (7, 1, 7)])
+@pytest.mark.parametrize(("troubled", "well", "rows"), [(0, 1, 1), (1, 19, 20), (0, 21, 4), (2, 19, 2), (7, 99, 7)])
 def test_only_well_services_fold(troubled: int, well: int, rows: int) -> None:
     """And the screen is never left without a row."""
-    shown, folded = overview.split_rows([Service(name="a")] * troubled + [Service(name="b", state="ok")] * well)
-    assert (len(shown), len(folded)) == (rows, troubled + well - rows)
+    services = [Service(name="a")] * troubled + [Service(name="b", state="ok")] * well
+    shown, folded = overview.split_rows(Services(at=NOW, services=services[:20], total=len(services)))
+    assert (len(shown), [*shown, *folded]) == (rows, services[:20])
 
 
 def test_the_headline_is_the_page_that_nobody_attends_to() -> None:

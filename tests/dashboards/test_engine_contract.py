@@ -17,7 +17,7 @@ from cfa.feeds.port import FeedState
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
 from cfa.reports.edition import Edition
-from dashboards.console.payloads import history, incidents, monitoring, services
+from dashboards.console.payloads import incidents, monitoring, reports, services
 from fivenines.commands.views import incident_table, incident_text, render_banner
 from fivenines_core.wire.series import TargetState
 from fivenines_core.wire.troubles import Trouble, TroubleKind
@@ -64,7 +64,7 @@ def mismatches(written: inspect.Type, read: inspect.Type, path: str = "$") -> li
         (TargetState, monitoring.Target),
         (JobStatus, services.Job),
         (JourneyRun, services.JourneyRun),
-        (Edition, history.Report),
+        (Edition, reports.Report),
     ],
 )
 def test_the_consoles_types_accept_the_engines(written: type, read: type) -> None:

@@ -21,7 +21,7 @@ PENDING = row(
     page_after_reason="recent_short_outage", budget_remaining=-40.0, full_budget_remaining=0.88, watched_since=1_766_707_200.0,
     counters={"good": 990, "bad": 10, "availability": 0.99}, blips=[BLIP], blips_total=1,
 )  # fmt: skip
-FACTS = ("for 4 s, pages at 30 s", "88 %", "since 26 Dec", "10 of 1")
+FACTS = ("for 4 s, pages at 30 s", "43 min 6 s", "since 26 Dec", "10 of 1")
 DETAILS = ("Pages after 30 s of downtime, because it had an outage of under two minutes", "shop: HTTP 502 on GET /")
 
 

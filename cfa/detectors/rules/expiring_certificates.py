@@ -1,8 +1,10 @@
 """Open a ticket when a check reports that a TLS certificate expires soon, while there is time to renew it (pure)."""
 
+from cfa.detectors.rules.certificate_dates import CertificateDates
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -30,11 +32,16 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
     key, reason, over = "expiring_certificates", "certificate_expires_soon", "certificate_renewed"
     forget_seconds, kind = 86_400.0, CertificateWarning
 
+    def __init__(self, region: str, inventory: Inventory) -> None:
+        super().__init__(region, inventory)
+        self.dates = CertificateDates(inventory)
+
     def ingest(self, entry: FeedEntry) -> None:
         """Record a feed entry's certificate warnings, and count successes without one."""
         for reading in entry.readings:
             if reading.failures or reading.series.endpoint in self.warnings:
                 self._ingest_reading(reading, entry.received_at)
+                self.dates.record(reading, entry.received_at)
 
     def _ingest_reading(self, reading: Reading, at: float) -> None:
         check, location = reading.series.endpoint or "", reading.series.zone

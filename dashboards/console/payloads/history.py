@@ -1,4 +1,4 @@
-"""Graphs of services, and the list of reports (pure)."""
+"""Graphs of services (pure)."""
 
 import msgspec
 
@@ -9,6 +9,7 @@ class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
     severity: str = "page"
     start: float
     end: float | None = None
+    recovered_at: float | None = None
 
 
 class LocationCounts(msgspec.Struct, frozen=True, kw_only=True):
@@ -31,12 +32,20 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     is_partial: bool = False
     good: list[int | None] = []
     bad: list[int | None] = []
+    uptime: list[float | None] | None = None
+    downtime_seconds: list[float | None] | None = None
+    uptime_estimated: bool = False
     p50_ms: list[float | None] = []
     p99_ms: list[float | None] = []
     incidents: list[IncidentSpan] = []
     source: str | None = None
     interval_seconds: float | None = None
     locations: list[LocationCounts] | None = None
+
+    @property
+    def has_uptime(self) -> bool:
+        """False for a database, and for times that the alarm engine no longer has in memory."""
+        return any(value is not None for value in self.uptime or ())
 
     @property
     def first_step(self) -> int | None:
@@ -56,19 +65,3 @@ class History(msgspec.Struct, frozen=True, kw_only=True):
     step: float
     ledgers_missing: list[str] = []
     services: dict[str, Series] = {}
-
-
-class Report(msgspec.Struct, frozen=True, kw_only=True):
-    """One report that the alarm engine has generated."""
-
-    period: str
-    made_at: float | None = None
-    headline: str = ""
-    files: list[str] = []
-
-
-class Reports(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of ``GET /v1/reports``."""
-
-    next_at: float | None = None
-    reports: list[Report] = []

@@ -178,6 +178,17 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         return self.first_failure_at or self.opened_at or 0.0
 
     @property
+    def works_since(self) -> float | None:
+        """The time of a recovery that has yet to last. Only searches have ``recovered_at``; else the parts tell."""
+        times = [part.recovered_at or 0.0 for part in self.affected if part.state != "recovered"]
+        return self.recovered_at or (max(times) if self.state == "open" and times and all(times) else None)
+
+    @property
+    def downtime(self) -> float | None:
+        """The longest downtime among its services, if it has one."""
+        return max((part.downtime_seconds or 0.0 for part in self.affected), default=self.downtime_seconds) or None
+
+    @property
     def failed_requests(self) -> list[ExampleAttempt]:
         """The examples that are requests. The others describe something else, such as an expiring certificate."""
         return [example for example in self.examples if example.operation or example.asked]

@@ -3,6 +3,7 @@
 import msgspec
 
 from fivenines_core.model.reasons import phrase_of
+from fivenines_core.wire.notice import Notice
 
 
 class UntrustedHost(msgspec.Struct, frozen=True, kw_only=True):
@@ -61,6 +62,7 @@ class Mute(msgspec.Struct, frozen=True, kw_only=True):
     comment: str = ""
     public_message: str | None = None
     exclusion: int | None = None
+    exclude: bool = False
     repeat: str | None = None
     time_zone: str | None = None
     next: Span | None = None
@@ -77,6 +79,7 @@ class Mutes(msgspec.Struct, frozen=True, kw_only=True):
 
     maintenance: list[Mute] = []
     silences: list[Mute] = []
+    notices: list[Notice] = []
 
 
 class Canaries(msgspec.Struct, frozen=True, kw_only=True):
