@@ -32,6 +32,7 @@ class RetrySender:
         self.policies = CheckRetries(config)
         self._journal = RetryJournal(self._path("retries.jsonl"))
         self._wakeup, self._wakeup_at = asyncio.Event(), math.inf
+        self._clock_offset = -math.inf
 
     def start(self, last_ticks: Mapping[str, float]) -> None:
         """Take over the retries that the previous run owed, and probe the new checks and those that only read.
@@ -80,6 +81,9 @@ class RetrySender:
     def record_result(self, result: ProbeResult, aimed_at: str | None) -> None:
         """Record a result that counts."""
         name, trace, now = result.cell.endpoint, result.trace, monotonic()
+        previous, self._clock_offset = self._clock_offset, self._clock.wall(now) - now
+        if self._clock_offset < previous - CLOCK_MARGIN_SECONDS:
+            self.policies.record_clock_set_back()
         if pause := pause_seconds(trace.status, trace.headers, self._clock.wall(now)):
             self.policies.pause(name, now + pause)
         self.policies.record_result(

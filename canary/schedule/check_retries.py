@@ -173,6 +173,11 @@ class CheckRetries:
             self.request_soon((name,), Trigger.UNWATCHED, at)
         self._enqueue(name)
 
+    def record_clock_set_back(self) -> None:
+        """Tell every policy that the time of day has stepped back."""
+        for policy in self._policies.values():
+            policy.record_clock_set_back()
+
     def pause(self, name: str, until: float) -> None:
         """Send no extra request for a check before ``until``."""
         self._policies[name].pause(until)

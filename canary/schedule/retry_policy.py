@@ -23,6 +23,7 @@ from typing import NamedTuple
 
 from canary.schedule.retry_state import NEVER, RESOLUTION_SECONDS, Outage, RetryState
 from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.wire.feed_time import SET_BACK_SECONDS
 
 CONFIRM_DELAY_SECONDS = 0.25
 PAGE_MARGIN_SECONDS = 0.02
@@ -168,6 +169,12 @@ class RetryPolicy:
         """Repeat the retries that have no result yet, because none will come."""
         for outage in self._outages.values():
             outage.forget_retry(at)
+
+    def record_clock_set_back(self) -> None:
+        """Confirm the recoveries under way later. The alarm engine misses a few seconds of a step, and would wait on."""
+        for outage in self._outages.values():
+            if not outage.is_down:
+                outage.recovery_seconds = RECOVERY_SECONDS + SET_BACK_SECONDS
 
     def confirms_recovery_since(self, address: str | None, started: float) -> float | None:
         """Return the start of an earlier success, if a success of this probe may confirm the recovery that it began."""
@@ -347,7 +354,7 @@ class RetryPolicy:
         if outage.recovered_at is None:
             at = outage.failed_at + RESOLUTION_SECONDS
         else:
-            at = outage.recovered_at + RECOVERY_SECONDS
+            at = outage.recovered_at + outage.recovery_seconds
         if outage.probed_at < at and not self._is_planned_every(RESOLUTION_SECONDS):
             yield at + PAGE_MARGIN_SECONDS, PAGE_RESERVE
 

@@ -28,6 +28,7 @@ class Outage(msgspec.Struct):
     extra_count: int = 0
     is_intermittent: bool = False
     """True if it began during the recovery from earlier failures."""
+    recovery_seconds: float = RECOVERY_SECONDS
 
     @property
     def is_down(self) -> bool:
@@ -37,7 +38,7 @@ class Outage(msgspec.Struct):
     @property
     def is_over(self) -> bool:
         """True if a second success has confirmed the recovery."""
-        return self.recovered_at is not None and self.succeeded_at >= self.recovered_at + RECOVERY_SECONDS
+        return self.recovered_at is not None and self.succeeded_at >= self.recovered_at + self.recovery_seconds
 
     def record(self, started: float, *, is_bad: bool) -> None:
         """Record a result. Probes overlap, so results may arrive in any order."""
