@@ -9,6 +9,7 @@ from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.detectors.rules.job_tally import RunTally
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.snapshot_schedule import REST_SECONDS
+from cfa.incidents.silence import matches
 from cfa.services.estimate import CHECKS, TABLE_PROBES, IntervalShares, LedgerShares
 from cfa.services.planned import PlannedWork, planned_work
 from cfa.services.uptime import Timeline
@@ -69,6 +70,9 @@ class UptimeBook:
         self.has_ledger = shares is not None
         """False if the caller has yet to read the ledger."""
         self.planned = planned_work(record.windows, exclusions, inventory.renames, at)
+        self._planned: dict[str, list[PlannedWork]] = {}
+        for work in self.planned:
+            self._planned.setdefault(work.scope.get("service", "*"), []).append(work)
         self._running = clip(record.watched.running, record.since, ceil(at))
         self._down: dict[str, list[Span]] = {}
 
@@ -111,12 +115,17 @@ class UptimeBook:
                 self._running if source == CHECKS else recorded,
             )
             shares = IntervalShares(subtract(counted, taken) if taken else counted, counts.failures, source == CHECKS)
-        return Timeline(service, recorded, self._outages(service), shares, self.planned)
+        planned = [
+            work for pattern, own in self._planned.items() if matches("service", pattern, service) for work in own
+        ]
+        return Timeline(service, recorded, self._outages(service), shares, planned)
 
     def has_outage(self, service: str, start: float, end: float) -> bool:
         """Return whether recorded downtime lies in this time."""
-        if service not in self._down:
-            self._down[service] = union(each[:2] for outage in self._outages(service) for each in outage.stretches)
+        if service not in self._down:  # a start is rounded, perhaps into the next interval
+            self._down[service] = union(
+                (each.start - 0.5, each.end) for outage in self._outages(service) for each in outage.stretches
+            )
         return bool(clip(self._down[service], start, end))
 
     def unrecorded(self, start: float, end: float) -> list[Span]:

@@ -156,9 +156,11 @@ class LedgerShares:
         for (service, check), keys in keys_by_check.items():
             own = totals.take(np.concatenate([order[firsts[key] : firsts[key + 1]] for key in keys]))
             step, known = self._step(service, check), self._inventory.services.get(service)
+            settings = known.checks.get(check) if known else None
+            probe_seconds = settings.interval_seconds / settings.address_count if settings else step
             failures = [
                 (at, share)
-                for start, share in _shares_at_quorum(own, step, known.quorum if known else None)
+                for start, share in _shares_at_quorum(own, step, probe_seconds, known.quorum if known else None)
                 if not is_recorded(service, start, start + step)
                 for at in range(start, start + step, INTERVAL_SECONDS)
             ]
@@ -174,8 +176,11 @@ def _grid(totals: Totals, rows: Ints, columns: Ints) -> tuple[Floats, Floats]:
     return good.astype(np.float64, copy=False), bad.astype(np.float64, copy=False)
 
 
-def _shares_at_quorum(totals: Totals, step: int, quorum: int | None) -> list[tuple[int, float]]:
-    """Return the start and the failed share of each step in which enough locations saw one check fail."""
+def _shares_at_quorum(totals: Totals, step: int, probe_seconds: float, quorum: int | None) -> list[tuple[int, float]]:
+    """Return the start and the failed share of each step in which enough locations saw one check fail.
+
+    Where probing starts or stops within a step, each probe stands for ``probe_seconds``, and not for all of it.
+    """
     if not len(totals.key):
         return []
     numbers, own_key = np.unique(totals.key, return_inverse=True)
@@ -190,7 +195,11 @@ def _shares_at_quorum(totals: Totals, step: int, quorum: int | None) -> list[tup
     planned, retries = is_there & ~is_retry, is_there & is_retry
     failed, probes = planned @ bad, planned @ (good + bad)
     is_refuted = (failed == 1) & (retries @ good > 0) & (retries @ bad == 0)
-    worst_first = -np.sort(-failed * ~is_refuted / np.maximum(probes, 1), axis=0)
+    has_probes = np.pad(probes > 0, ((0, 0), (1, 1)))
+    is_edge = ~(has_probes[:, :-2] & has_probes[:, 2:])
+    worst_first = -np.sort(
+        -failed * ~is_refuted / np.maximum(probes, 1 + is_edge * (step // probe_seconds - 1)), axis=0
+    )
     voters = (probes > 0).sum(axis=0)
     needed = np.clip(voters, 1, quorum) if quorum else voters // 2 + 1
     shares = worst_first[needed - 1, np.arange(len(needed))]

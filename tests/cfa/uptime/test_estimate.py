@@ -29,7 +29,9 @@ async def figures(rows, record=None, service="shop", **settings):
         async def totals(self, kind, start, end):
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
-    config = parse(json.dumps({"services": {"shop": {"url": "http://shop.example/"} | settings}}), "test.yaml")
+    config = parse(
+        json.dumps({"services": {"shop": {"url": "http://shop.example/", "every": "1m"} | settings}}), "test.yaml"
+    )
     book = UptimeBook(config.cfa.inventory, record or UptimeRecord(), END)
     await read_shares(book, Ledger(), START, END)
     timeline = book.timeline(service)
@@ -69,3 +71,7 @@ async def test_counters_weigh_each_interval_alike():
         row(1, 0, 9, **server | {"vantage": Vantage.CUSTOMER}),
     ]
     assert await figures(rows, service="api") == (150, 600, False)
+
+
+async def test_a_few_probes_before_a_stop_do_not_stand_for_five_minutes():
+    assert await figures([row(0, 300, 0), row(1, 0, 7)], every="1s") == (7, 600, True)
