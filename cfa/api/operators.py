@@ -56,6 +56,7 @@ class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     operations: tuple[str, ...] = ()
     severity: Severity = "page"
     comment: str = ""
+    exclude: bool = False
     exclusion: int | None = None
     id: str | None = None
     repeat: Repeat | None = None
@@ -96,10 +97,10 @@ class OperatorApi:
 
     async def _act_on_incident(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note``, ``…/publish``, ``…/retract`` and ``…/resolve``."""
-        body = await _parse_body(request, IncidentActionBody)
+        body = await parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
         name = request.match_info["id"]
-        await self._submit(OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=body.services))
+        await self.submit(OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=body.services))
         return json_response(await self.incident_json(name) or {})
 
     async def incident_json(self, incident_id: str) -> dict[str, Any] | None:
@@ -116,13 +117,13 @@ class OperatorApi:
 
     async def _create_mute(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/silences`` and ``/v1/maintenance``."""
-        body = await _parse_body(request, MuteBody)
+        body = await parse_body(request, MuteBody)
         kind = _mute_kind(request)
         mute = self._build_mute(body, kind)
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
             return json_response(_mute_json(existing, self._engine.now()))  # a retry after a lost response
-        await self._submit(OperatorAction(kind="mute", by=body.by, subject=mute.id, text=body.comment, mute=mute))
+        await self.submit(OperatorAction(kind="mute", by=body.by, subject=mute.id, text=body.comment, mute=mute))
         return json_response(_mute_json(mute, self._engine.now()), 201)
 
     def _build_mute(self, body: MuteBody, kind: MuteKind) -> Mute:
@@ -151,6 +152,7 @@ class OperatorApi:
             ends_at=ends_at,
             author=body.by,
             comment=body.comment,
+            exclude=body.exclude,
             exclusion=body.exclusion,
             repeat=body.repeat,
             time_zone=zone,
@@ -162,7 +164,7 @@ class OperatorApi:
         name, kind = request.match_info["id"], _mute_kind(request)
         if name not in self._mutes or self._mutes[name].kind != kind:
             raise RequestRejected(404, "unknown_silence", f"there is no {kind} {name}")
-        await self._submit(OperatorAction(kind="expire", by=request.query.get("by", ""), subject=name))
+        await self.submit(OperatorAction(kind="expire", by=request.query.get("by", ""), subject=name))
         return json_response(asdict(self._mutes[name]))
 
     async def _list_mutes(self, request: web.Request) -> web.Response:
@@ -188,7 +190,8 @@ class OperatorApi:
     def _mutes(self) -> dict[str, Mute]:
         return self._engine.evaluator.triage.mutes
 
-    async def _submit(self, action: OperatorAction) -> RecordedAction:
+    async def submit(self, action: OperatorAction) -> RecordedAction:
+        """Apply and store an action, or raise :class:`RequestRejected`."""
         result = await self._engine.act(action)
         if isinstance(result, ActionRejection):
             raise RequestRejected(STATUS_BY_REASON[result.reason], result.reason, result.detail)
@@ -201,7 +204,7 @@ def _mute_json(mute: Mute, at: float) -> dict[str, Any]:
     return asdict(mute) | {"in_force": mute.is_active(at), "next": next_window}
 
 
-async def _parse_body(request: web.Request, kind: type[Any]) -> Any:
+async def parse_body(request: web.Request, kind: type[Any]) -> Any:
     """Decode a JSON body. Forms and plain text are rejected, because any web page can send them cross-site."""
     if request.content_type != "application/json":
         raise RequestRejected(415, "not_json", "send JSON, with Content-Type: application/json")

@@ -22,6 +22,7 @@ from cfa.api.gate import GateApi
 from cfa.api.location_metrics import location_metrics
 from cfa.api.locations import LocationsApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
+from cfa.api.notices import NoticeApi
 from cfa.api.operators import OperatorApi
 from cfa.api.parameters import parse_timestamp
 from cfa.api.pings import PingApi
@@ -94,6 +95,7 @@ class Api:
         app.router.add_get("/v1/locations", LocationsApi(self._engine).get)
         self.services.add_routes(app.router)
         self.operators.add_routes(app.router)
+        NoticeApi(self.operators, self.services).add_routes(app.router)
         PingApi(self._engine.config.jobs, self._engine.pings).add_routes(app.router)
         app.router.add_get("/ready", self.ready)
         app.router.add_get("/metrics", self.metrics)

@@ -13,17 +13,16 @@ from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.incidents.actions import ANNOTATIONS
 from cfa.incidents.incident import Incident
-from cfa.incidents.maintenance import MaintenanceLog
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.service_points import MAX_SERVICES
 
 
 class StatusPageApi:
-    """The route's handler. It reads the history of incidents and maintenance once, and from then on only changes."""
+    """The route's handler. It reads the history of incidents once, and from then on only changes."""
 
     def __init__(self, engine: Engine, store: StateStore, services: ServicesApi, counts: DailyCounts) -> None:
         self._engine, self._store, self._services, self._counts = engine, store, services, counts
-        self._maintenance = MaintenanceLog()
+        self._last_action = 0
         self._incidents: dict[str, Incident] = {}
         self._read_at = 0.0
         self._lock = asyncio.Lock()
@@ -34,18 +33,19 @@ class StatusPageApi:
         if len(names) > MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name at most {MAX_SERVICES} services")
         await asyncio.shield(self._catch_up())  # the first read may take longer than the client waits
-        evaluator, incidents = self._engine.evaluator, list(self._incidents.values())
-        at = max(self._engine.now(), evaluator.at)
-        builder = SummaryBuilder(evaluator, self._services.catalogue, incidents, names, at)
+        uptime = self._services.uptime
+        await uptime.refresh()
+        incidents = list(self._incidents.values())
+        builder = SummaryBuilder(self._engine.evaluator, self._services.catalogue, incidents, names, uptime.book())
         counts = await self._counts.get(builder.rows, builder.calendar)
-        return json_response(builder.build(self._maintenance, counts))
+        return json_response(builder.build(uptime.maintenance, counts))
 
     async def _catch_up(self) -> None:
-        """Read the new operator actions, and the incidents that may have changed since the last call."""
+        """Read the incidents that may have changed since the last call, including old ones with a new update."""
         async with self._lock:
             now = self._engine.now()
             oldest = calendar_until(now, self._engine.config.inventory.time_zone).midnights[0]
-            journal = await self._store.run(self._store.actions_after, self._maintenance.applied)
+            journal = await self._store.run(self._store.actions_after, self._last_action)
             changed = {}
             if self._read_at:
                 for name in {recorded.action.subject for recorded in journal if recorded.action.kind in ANNOTATIONS}:
@@ -58,5 +58,5 @@ class StatusPageApi:
                 for name, incident in (self._incidents | changed).items()
                 if incident.closed_at is None or incident.closed_at >= oldest
             }
-            self._maintenance.extend(journal)
+            self._last_action = journal[-1].number if journal else self._last_action
             self._read_at = now

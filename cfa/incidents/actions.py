@@ -1,4 +1,4 @@
-"""Define and validate operator actions on incidents, and on mutes (pure).
+"""Define and validate operator actions on incidents, mutes and notices (pure).
 
 A *mute* is a silence or a maintenance window. After a crash, the alarm engine replays the collector's *feed* (its
 ordered stream of results), and must apply each action at the same point to produce the same events. Each action is
@@ -13,7 +13,7 @@ from cfa.incidents.incident import EventName, Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
 
-ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire"]
+ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice"]
 RejectionReason = Literal[
     "unknown_incident", "unknown_silence", "closed", "not_open", "exists", "too_many", "bad_value", "catching_up"
 ]
@@ -35,9 +35,9 @@ ANNOTATIONS: Mapping[ActionKind, tuple[EventName, str]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OperatorAction:
-    """An action by the operator ``by`` on ``subject``, an incident or mute id. Only the kind ``mute`` sets ``mute``.
+    """An action by the operator ``by`` on ``subject``, the id of an incident, mute or notice.
 
-    ``services`` limits an acknowledgement to these, and is empty for the whole incident.
+    Only the kind ``mute`` sets ``mute``. ``services`` limits an acknowledgement or a notice to these.
     """
 
     kind: ActionKind
@@ -79,9 +79,9 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         names += [action.mute.author, *action.mute.scope.values()]
     if not all(name.replace("\n", " ").isprintable() for name in names):
         return ActionRejection("bad_value", "a name has no tabs or other control characters")
-    if action.kind in ("note", "publish") and not action.text.strip():
+    if action.kind in ("note", "publish", "notice") and not action.text.strip():
         return ActionRejection("bad_value", "the text must not be empty")
-    if action.services and action.kind != "acknowledge":
+    if action.services and action.kind not in ("acknowledge", "notice"):
         return ActionRejection("bad_value", f"only acknowledge takes services; {action.kind} is for the whole incident")
     if action.mute is None:
         return None
@@ -96,7 +96,7 @@ def validate_action(
 ) -> ActionRejection | None:
     """Return a rejection if ``action`` cannot be applied now, or None; ``incidents`` are those the evaluator holds."""
     rejection = validate_fields(action, at)
-    if rejection is not None:
+    if rejection is not None or action.kind in ("notice", "end_notice"):
         return rejection
     if action.kind == "mute":
         if action.subject in mutes:

@@ -1,4 +1,4 @@
-"""Reconstruct past, current and future maintenance windows from the journal of operator actions (pure).
+"""Reconstruct maintenance windows and notices from the journal of operator actions (pure).
 
 Triage forgets a window a day after its end, but the status page must still know which old failures were planned.
 """
@@ -7,8 +7,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from math import inf
 
+import msgspec
+
 from cfa.incidents.actions import RecordedAction
 from cfa.incidents.silence import Mute
+from fivenines_core.wire.notice import Notice
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,10 +43,11 @@ class Window:
 
 
 class MaintenanceLog:
-    """All maintenance in the journal. ``applied`` is the number of the last action that it has read."""
+    """All maintenance and ``notices`` in the journal. ``applied`` is the number of the last action that it has read."""
 
     def __init__(self) -> None:
         self.applied = 0
+        self.notices: dict[str, Notice] = {}
         self._created: dict[int, tuple[float, Mute]] = {}
         self._numbers: dict[str, int] = {}
         """The latest action that created each mute id. Clients may reuse the id of an ended mute."""
@@ -59,6 +63,16 @@ class MaintenanceLog:
             elif action.kind == "expire" and (number := self._numbers.get(action.subject)) in self._created:
                 created_at, mute = self._created[number]
                 self._created[number] = (created_at, replace(mute, expired_at=recorded.at))
+            elif action.kind == "notice":
+                self.notices[action.subject] = Notice(
+                    id=action.subject,
+                    text=action.text,
+                    services=action.services,
+                    author=action.by,
+                    posted_at=recorded.at,
+                )
+            elif action.kind == "end_notice" and (notice := self.notices.get(action.subject)):
+                self.notices[notice.id] = msgspec.structs.replace(notice, ended_at=recorded.at)
 
     def windows(self, since: float, at: float) -> list[Window]:
         """Return the windows that end after ``since`` and were announced by ``at``, sorted by start."""

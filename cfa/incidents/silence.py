@@ -158,8 +158,8 @@ def validate_mute(mute: Mute, at: float) -> str | None:
         return "a partition is named together with its table: table=orders, partition=3"
     if mute.kind == "maintenance" and not set(mute.scope) & set(MAINTAINED_KEYS):
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
-    if mute.kind == "silence" and mute.public_message:
-        return "a silence is not announced on the status page; use a maintenance window for a public_message"
+    if mute.kind == "silence" and (mute.public_message or mute.exclude):
+        return "a silence is neither announced nor excluded; use a maintenance window for public_message or exclude"
     if unknown := sorted(set(mute.operations) - {"read", "write"}):
         return f"{', '.join(unknown)}: operations are read and write"
     return _validate_repeat(mute, at) or _validate_span(mute, at)

@@ -35,6 +35,9 @@ class ConsoleConfig(Frozen):
         False, description="Whether the home page says how to start a drill. It is turned on with the bundled store."
     )
     status_title: str = Field("Service status", description="The heading of the /status page.")
+    status_logo_file: Path | None = Field(
+        None, description="A logo for the /status page: a PNG, JPEG, WebP or SVG file of up to 1 MB."
+    )
     renamed: SkipJsonSchema[dict[str, str]] = {}
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     public_services: tuple[str, ...] = Field(
@@ -43,6 +46,11 @@ class ConsoleConfig(Frozen):
         description="The services that the /status page shows without a login. If empty, the page shows all "
         "services and is protected by the console's login.",
     )
+
+    @property
+    def published(self) -> tuple[str, ...]:
+        """The current names of ``public_services``."""
+        return tuple(dict.fromkeys(self.renamed.get(name, name) for name in self.public_services))
 
 
 class GrafanaConfig(Frozen):

@@ -17,7 +17,7 @@ from fivenines_core.io.responses import RequestRejected, json_body
 
 
 class OperatorRemark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The body of an action: the operator's name, an optional comment, and the services to acknowledge if not all."""
+    """The body of an action: the operator's name, an optional comment, and the services that it is for if not all."""
 
     by: str
     text: str = ""
@@ -37,7 +37,8 @@ class ActionRoutes:
             "/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve|publish|retract}", self._on_incident
         )
         router.add_post("/api/{kind:silences|maintenance}", self._create_mute)
-        router.add_post("/api/{kind:silences|maintenance}/{id:[^/]+}/end", self._end_mute)
+        router.add_post("/api/notices", self._post_notice)
+        router.add_post("/api/{kind:silences|maintenance|notices}/{id:[^/]+}/end", self._end)
 
     async def _on_incident(self, request: web.Request) -> web.Response:
         token, remark = _authorization(request), await json_body(request, OperatorRemark)
@@ -52,7 +53,11 @@ class ActionRoutes:
             raise RequestRejected(422, "bad_value", str(error)) from error
         return await self._forward("POST", f"/v1/{request.match_info['kind']}", body, token)
 
-    async def _end_mute(self, request: web.Request) -> web.Response:
+    async def _post_notice(self, request: web.Request) -> web.Response:
+        token, remark = _authorization(request), await json_body(request, OperatorRemark)
+        return await self._forward("POST", "/v1/notices", msgspec.to_builtins(remark), token)
+
+    async def _end(self, request: web.Request) -> web.Response:
         token, remark = _authorization(request), await json_body(request, OperatorRemark)
         path = f"/v1/{request.match_info['kind']}/{segment(request.match_info['id'])}?{urlencode({'by': remark.by})}"
         return await self._forward("DELETE", path, None, token)

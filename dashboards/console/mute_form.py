@@ -20,6 +20,7 @@ class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     repeat: str = ""
     public_message: str = ""
     severity: str = ""
+    exclude: bool = False
 
 
 def to_request_body(form: MuteForm) -> dict[str, object]:
@@ -32,6 +33,7 @@ def to_request_body(form: MuteForm) -> dict[str, object]:
     body = {"by": form.by, "scope": form.scope, "for_seconds": parse_duration(form.duration), "comment": form.text}
     optional = {
         "starts_at": form.starts and _parse_local_time(form.starts, zone),
+        "exclude": form.exclude or "",
         "repeat": form.repeat,
         "time_zone": name,
         "severity": form.severity,

@@ -1,4 +1,4 @@
-"""Write the status page's incidents and maintenance as an Atom feed (RFC 4287) (pure).
+"""Write the status page's incidents, notices and maintenance as an Atom feed (RFC 4287) (pure).
 
 Links are relative to the feed's own address, because only the reader knows under which host and path it is published.
 """
@@ -56,6 +56,9 @@ def _entries(summary: Summary) -> Iterator[_Entry]:
         title = f"{wording.incident_title(incident)} ({STATES[incident.state].lower()})"
         paragraphs = [*wording.outage_lines(incident), *updates]
         yield _Entry(incident.updated_at, incident.started_at, incident.id, title, paragraphs)
+    for notice in summary.notices:
+        title = wording.notice_title(notice) + (" (ended)" if notice.ended_at else "")
+        yield _Entry(notice.ended_at or notice.posted_at, notice.posted_at, notice.id, title, [notice.text])
     for window in summary.maintenance:
         title = f"{wording.maintenance_title(window)} ({STATES[window.state].lower()})"
         paragraphs = [wording.maintenance_line(window), *filter(None, [window.message])]

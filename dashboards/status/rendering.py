@@ -31,7 +31,7 @@ def _templates() -> "jinja2.Environment":
     return templates
 
 
-def render_page(snapshot: Snapshot, folder: str) -> bytes:
+def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
     """Render the page. ``folder`` is the relative address of ``/status/``, with which all links start."""
     summary = snapshot.summary
     past = [incident for incident in summary.incidents if incident.state == "resolved"]
@@ -43,6 +43,8 @@ def render_page(snapshot: Snapshot, folder: str) -> bytes:
             summary=summary,
             say=wording.Wording(summary),
             folder=folder,
+            has_logo=has_logo,
+            notices=[notice for notice in summary.notices if notice.ended_at is None],
             ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
             recent=past[:PAST_INCIDENTS_SHOWN],
             older=past[PAST_INCIDENTS_SHOWN:],
@@ -55,11 +57,14 @@ def render_page(snapshot: Snapshot, folder: str) -> bytes:
 def render_badge(service: Service, kind: str) -> bytes:
     """Render a service's ``state`` or ``availability`` badge."""
     if kind == "state":
-        colour, value = service.state, wording.STATES[service.state].lower()
-    elif service.availability is None:
+        colour = wording.shown_state(service.state, has_notice=service.has_notice)
+        value = wording.STATES[colour].lower()
+    elif (ratio := wording.headline_ratio(service)) is None:
         colour, value = "no_data", "no data"
     else:
-        colour = "operational" if service.meets_objective else "disrupted"
-        value = percent(service.availability) + (f" {wording.period(service)}" if service.watched_since else "")
+        is_met = service.uptime_meets_objective if service.has_uptime else service.meets_objective
+        colour = "operational" if is_met else "disrupted"
+        value = percent(ratio) + (f" {wording.period(service)}" if service.watched_since else "")
+        value += " (estimated)" if service.uptime_estimated else ""
     badge = _templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
     return wording.printable(badge).encode()

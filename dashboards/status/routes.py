@@ -5,6 +5,7 @@ prefix.
 """
 
 import gzip
+import logging
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -13,10 +14,13 @@ import msgspec
 from aiohttp import web
 
 from dashboards.config import ConsoleConfig
+from dashboards.config.logo import read_logo
 from dashboards.status.feed import FILE_NAME, atom_feed
 from dashboards.status.rendering import render_badge, render_page
 from dashboards.status.source import Fetch, Snapshot, SummarySource
 from fivenines_core.io.responses import accepts_gzip
+
+logger = logging.getLogger("dashboards")
 
 HEADERS = {
     # There is no frame-ancestors: the page has no controls, so any site may show it in a frame.
@@ -26,6 +30,11 @@ HEADERS = {
     "Cache-Control": "private, no-cache",
 }
 BADGE_HEADERS = HEADERS | {"Cache-Control": "private, max-age=30"}
+LOGO_HEADERS = HEADERS | {
+    # An SVG that is opened by itself must run no script, because the operator's token is stored under this origin.
+    "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'; img-src data:; sandbox",
+    "Cache-Control": "private, max-age=300",
+}
 
 
 class StatusPage:
@@ -37,6 +46,11 @@ class StatusPage:
         self._static_files = {file.name: file for file in (Path(__file__).parent / "static").iterdir()}
         self._rendered: dict[str, tuple[Snapshot, bytes, bytes]] = {}
         """Each path's latest body, plain and compressed, and the snapshot that it shows."""
+        try:
+            self._logo = read_logo(config.status_logo_file) if config.status_logo_file else None
+        except ValueError as error:
+            logger.warning("the status page has no logo: console.status_logo_file: %s", error)
+            self._logo = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the routes."""
@@ -45,10 +59,11 @@ class StatusPage:
         router.add_get("/status/summary.json", self._json)
         router.add_get(f"/status/{FILE_NAME}", self._feed)
         router.add_get("/status/badges/{name:[^/]+}/{kind:state|availability}.svg", self._badge)
+        router.add_get("/status/logo", self._serve_logo)
         router.add_get("/status/static/{name}", self._static)
 
     async def _page(self, request: web.Request) -> web.Response:
-        render = partial(render_page, folder="" if request.path.endswith("/") else "status/")
+        render = partial(render_page, folder="" if request.path.endswith("/") else "status/", has_logo=bool(self._logo))
         return self._respond(request, await self._source.snapshot(), render, "text/html")
 
     async def _json(self, request: web.Request) -> web.Response:
@@ -86,6 +101,11 @@ class StatusPage:
             raise web.HTTPNotFound
         body = render_badge(service, request.match_info["kind"])
         return web.Response(body=body, content_type="image/svg+xml", charset="utf-8", headers=BADGE_HEADERS)
+
+    async def _serve_logo(self, _request: web.Request) -> web.Response:
+        if self._logo is None:
+            raise web.HTTPNotFound
+        return web.Response(body=self._logo.body, content_type=self._logo.content_type, headers=LOGO_HEADERS)
 
     async def _static(self, request: web.Request) -> web.FileResponse:
         """Serve an asset. Only names that existed at startup reach the file system."""

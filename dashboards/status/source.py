@@ -52,7 +52,7 @@ class SummarySource:
 
     def __init__(self, config: ConsoleConfig, fetch: Fetch) -> None:
         self._config, self._fetch = config, fetch
-        self._public = tuple(dict.fromkeys(config.renamed.get(name, name) for name in config.public_services))
+        self._public = config.published
         self._last: Summary | None = None
         self._refresh: asyncio.Task[Snapshot] | None = None
         self._refreshed_at = 0.0

@@ -8,7 +8,7 @@ from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names, local_time, percent
-from fivenines_core.wire.public_status import Day, Incident, Maintenance, Service, Summary
+from fivenines_core.wire.public_status import Day, Incident, Maintenance, Notice, Outage, Service, Summary
 
 STATES: Mapping[str, str] = {
     "operational": "Operational",
@@ -16,6 +16,7 @@ STATES: Mapping[str, str] = {
     "disrupted": "Disrupted",
     "maintenance": "Maintenance",
     "no_data": "No data",
+    "notice": "See notice",
     "ongoing": "Ongoing",
     "resolved": "Resolved",
     "scheduled": "Scheduled",
@@ -29,6 +30,7 @@ HEADLINES: Mapping[str, str] = {
     "disrupted": "There is a disruption",
     "maintenance": "Maintenance is in progress",
     "no_data": "The status is not fully known",
+    "notice": "Please see the notice below",
 }
 REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
 MAX_NAMES = 4
@@ -52,13 +54,47 @@ def short_date(day: date) -> str:
 
 
 def period(service: Service) -> str:
-    """Name the time that a service's availability covers."""
+    """Name the time that a service's figures cover."""
     return "in the last 30 days" if service.watched_since is None else f"since {short_date(service.watched_since)}"
 
 
-def day_text(day: Day) -> str:
+def shown_state(state: str, *, has_notice: bool) -> str:
+    """Return the state to show. Checks miss some outages, so a notice overrules their all-clear."""
+    return "notice" if has_notice and state == "operational" else state
+
+
+def headline_ratio(service: Service) -> float | None:
+    """Return a service's uptime, or its availability if it is not measured in time."""
+    return service.uptime if service.has_uptime else service.availability
+
+
+def _length(seconds: float) -> str:
+    return "under 1 s" if seconds < 1 else duration(seconds)
+
+
+def _downtime(seconds: float | None) -> str:
+    return f"down {_length(seconds)}" if seconds else "no downtime"
+
+
+def figure_text(service: Service) -> str:
+    """Return the words after a service's percentage."""
+    name = "estimated uptime" if service.uptime_estimated else "uptime" if service.has_uptime else "availability"
+    return f"{name} {period(service)}"
+
+
+def downtime_text(service: Service) -> str:
+    """Return a service's downtime, and what was left out of it."""
+    planned = service.planned_downtime_seconds
+    excluded = f", excluding {_length(planned)} of planned work" if planned else ""
+    return _downtime(service.downtime_seconds) + excluded
+
+
+def day_text(day: Day, service: Service) -> str:
     """Describe one day's bar."""
-    figure = "" if day.availability is None else f", {percent(day.availability)}"
+    if service.has_uptime:
+        figure = "" if day.uptime is None else f", {percent(day.uptime)} uptime, {_downtime(day.downtime_seconds)}"
+    else:
+        figure = "" if day.availability is None else f", {percent(day.availability)}"
     return f"{short_date(day.date)}: {STATES[day.state]}{figure}"
 
 
@@ -104,22 +140,36 @@ class Wording:
         return f"{'Disruption' if incident.outages else 'Notice'}: {self.names(incident.services)}"
 
     def outage_lines(self, incident: Incident) -> list[str]:
-        """Return a line for each outage. Services share a line if their times read the same."""
+        """Return a line for each outage, after the sum of several. Services share a line if their times read the same."""
+        totals: dict[str, list[str]] = {}
         by_text: dict[str, list[str]] = {}
+        for service in incident.services if incident.state == "resolved" else ():
+            own = [outage.downtime_seconds for outage in incident.outages if outage.service == service]
+            if len(own) > 1 and None not in own:
+                totals.setdefault(f"{_downtime(sum(filter(None, own)))} in all", []).append(service)
         for outage in incident.outages:
-            text = f"since {self.time(outage.started_at)}"
-            if outage.ended_at is not None:
-                text = f"lasted {duration(outage.duration_seconds or 0.0)}, {self.span(outage.started_at, outage.ended_at)}"
-            by_text.setdefault(text, []).append(outage.service)
+            by_text.setdefault(self._outage_text(outage), []).append(outage.service)
         lines = [
             text[0].upper() + text[1:]
             if set(services) == set(incident.services)
             else f"{self.names(dict.fromkeys(services))}: {text}"
-            for text, services in by_text.items()
+            for text, services in (totals | by_text).items()
         ]
-        if len(lines) > MAX_OUTAGE_LINES:
-            lines[MAX_OUTAGE_LINES - 1 :] = [f"And {len(lines) - MAX_OUTAGE_LINES + 1} earlier outages"]
+        if len(by_text) > MAX_OUTAGE_LINES:
+            lines[len(totals) + MAX_OUTAGE_LINES - 1 :] = [f"And {len(by_text) - MAX_OUTAGE_LINES + 1} earlier outages"]
         return lines
+
+    def _outage_text(self, outage: Outage) -> str:
+        if outage.ended_at is None:
+            return f"since {self.time(outage.started_at)}"
+        span, length = self.span(outage.started_at, outage.ended_at), _length(outage.duration_seconds or 0.0)
+        if outage.downtime_seconds and _length(outage.downtime_seconds) != length:
+            return f"partial outage, {span}, counted as {_length(outage.downtime_seconds)} of downtime"
+        return f"lasted {length}, {span}"
+
+    def notice_title(self, notice: Notice) -> str:
+        """Return a notice's title."""
+        return f"Notice: {self.names(notice.services)}" if notice.services else "Notice"
 
     def maintenance_title(self, window: Maintenance) -> str:
         """Return a maintenance window's title."""

@@ -154,8 +154,17 @@ class AlarmEngineClient:
         """Create a silence or maintenance window and return it."""
         return self._request("POST", f"/v1/{kind}", fields)
 
+    def notices(self, *, everything: bool) -> list[dict[str, Any]]:
+        """Return the status page's notices; with ``everything`` also those that have ended."""
+        notices: list[dict[str, Any]] = self._get(f"/v1/notices?state={'all' if everything else 'active'}")["notices"]
+        return notices
+
+    def post_notice(self, by: str, text: str, services: Sequence[str]) -> dict[str, Any]:
+        """Post a notice on the status page and return it."""
+        return self._request("POST", "/v1/notices", {"by": by, "text": text, "services": services})
+
     def expire(self, kind: str, name: str, by: str) -> dict[str, Any]:
-        """End a silence or maintenance window now and return it."""
+        """End a silence, maintenance window or notice now and return it."""
         query = urllib.parse.urlencode({"by": by})
         return self._request("DELETE", f"/v1/{kind}/{urllib.parse.quote(name, safe='')}?{query}")
 

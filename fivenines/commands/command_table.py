@@ -32,6 +32,7 @@ SECTIONS = {
         "incidents": "incidents:incidents",
         "silence": "silence:silence",
         "maintenance": "maintenance:maintenance",
+        "notice": "notice:notice",
         "mitigation": "mitigation:mitigation",
         "gate": "gate:gate",
     },

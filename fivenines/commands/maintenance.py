@@ -1,8 +1,8 @@
 """The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
 
-A window mutes the pages for its scope, such as ``zone=az1``, but failures during it still count against availability.
-With ``--exclude`` they do not: the command then also records an exclusion in the ledger, the collector's database of
-request counts.
+A window mutes the pages for its scope, such as ``zone=az1``, but failures during it still count. With ``--exclude`` its
+downtime does not. Where the ledger, the collector's database of request counts, can express the window, the command
+also records an exclusion there.
 """
 
 import asyncio
@@ -37,6 +37,15 @@ from fivenines.commands.times import format_time_range
 from fivenines.commands.views import format_recurrence, mute_text
 from fivenines_core.model.time_zones import canonical_time_zone
 
+_COUNTS_EXCLUDED = (
+    "The ledger's counts of probes and requests, and the figures made from them, "
+    "leave out every five-minute interval that the window touches."
+)
+_COUNTS_KEPT = (
+    "Counts of probes and requests stay as they are, and so do the figures of the store and of DynamoDB tables. "
+    "To exclude those, use 'fivenines ledger exclude'."
+)
+
 maintenance = typer.Typer(
     help="Schedule and manage maintenance windows.\n\nA window covers a service, zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
     no_args_is_help=True,
@@ -51,7 +60,7 @@ def add(
     end: EndOption = None,
     repeat: Annotated[Repeat | None, typer.Option("--repeat", help="Repeat at the same local time until you expire it.")] = None,
     time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
-    exclude: Annotated[bool, typer.Option("--exclude", help="Also exclude the time from the SLA (see 'fivenines ledger exclude').")] = False,
+    exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. The command prints what is taken out.")] = False,
     comment: CommentOption = "",
     public_message: Annotated[str, typer.Option("--public-message", help="Text for the announcement on the status page. The comment stays private.")] = "",
     anyway: AnywayOption = False,
@@ -70,8 +79,6 @@ def add(
         zone = ZoneInfo(canonical_time_zone(time_zone or load_effective_config(config).cfa.time_zone))
     except ValueError as error:
         fail(f"--time-zone: {error}")
-    if repeat and exclude:
-        fail("--exclude is for one window. Leave out --repeat, or exclude each with 'fivenines ledger exclude'.")
     target, client = parse_scope(scope), operator_client(config, cfa)
     request: dict[str, Any] = {
         "by": operator_name(by),
@@ -80,10 +87,11 @@ def add(
     } | parse_time_span(lasts, start, end, zone)
     request |= {"public_message": escape_invalid_utf8(public_message)} if public_message else {}
     request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
+    request |= {"exclude": True} if exclude else {}
     try:
         if not anyway:
             check_scope(target, client, load_effective_config(config))
-        if exclude:
+        if exclude and not repeat and _fits_ledger(target):
             request["exclusion"] = _exclude_window(config, request, target)
         created = client.mute("maintenance", request)
     except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
@@ -101,6 +109,9 @@ def _print_window(created: dict[str, Any], zone: ZoneInfo) -> None:
     window = created.get("next") or created
     when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"], zone)
     typer.echo(f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}")
+    if created.get("exclude"):
+        typer.echo("Downtime within the window and its scope is excluded, to the second.")
+        typer.echo(_COUNTS_EXCLUDED if created["exclusion"] else _COUNTS_KEPT)
 
 
 @maintenance.command("list")
@@ -158,16 +169,14 @@ def _exclude_window(config: Path | None, request: dict[str, Any], scope: dict[st
     start = float(request.get("starts_at", time.time()))
     end = float(request["ends_at"]) if "ends_at" in request else start + float(request["for_seconds"])
     where = _ledger_filter(scope)
-    if (
-        len(scope) > 1
-        or any(letter in value for value in where.values() for letter in "*?[,")
-        or not all(where.values())
-    ):
-        # The ledger filters only by exact service, zone or host, so it would exclude more than a narrower scope covers.
-        fail("fivenines maintenance add: --exclude needs one service, zone, router or node by its name alone")
     return _post_exclusion(
         config, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
     )
+
+
+def _fits_ledger(scope: dict[str, str]) -> bool:
+    """Return whether a scope is one exact service, zone or host. The ledger has no filter for any other."""
+    return len(scope) == 1 and all(name and set(name).isdisjoint("*?[,") for name in _ledger_filter(scope).values())
 
 
 def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:

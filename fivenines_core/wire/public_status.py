@@ -20,14 +20,27 @@ class Day(msgspec.Struct, frozen=True, gc=False):
     date: date
     state: State
     availability: float | None
+    uptime: float | None = None
+    downtime_seconds: float | None = None
 
 
 class Service(msgspec.Struct, frozen=True, kw_only=True):
-    """A published service. ``availability`` covers 30 days, or the time from ``watched_since`` if that is set."""
+    """A published service. Its figures cover 30 days, or the time from ``watched_since`` if that is set.
+
+    ``availability`` is the share of probes or requests that succeeded; people see it only without ``has_uptime``.
+    ``planned_downtime_seconds`` was excluded from the downtime. ``has_notice`` is true while a notice names it.
+    """
 
     name: str
     title: str
     state: State = "no_data"
+    has_notice: bool = False
+    has_uptime: bool = False
+    uptime: float | None = None
+    uptime_estimated: bool = False
+    uptime_meets_objective: bool | None = None
+    downtime_seconds: float | None = None
+    planned_downtime_seconds: float = 0.0
     availability: float | None = None
     meets_objective: bool | None = None
     watched_since: date | None = None
@@ -35,12 +48,16 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Outage(msgspec.Struct, frozen=True, kw_only=True):
-    """A time in which a service was down, outside of planned maintenance. It has no end or duration while it lasts."""
+    """A time in which a service was down, outside of planned maintenance. It has no end or duration while it lasts.
+
+    ``downtime_seconds`` is its recorded downtime so far, which is less than its duration if only a part failed.
+    """
 
     service: str
     started_at: datetime
     ended_at: datetime | None
     duration_seconds: float | None
+    downtime_seconds: float | None = None
 
 
 class Update(msgspec.Struct, frozen=True, kw_only=True):
@@ -76,6 +93,16 @@ class Maintenance(msgspec.Struct, frozen=True, kw_only=True):
     updated_at: datetime
 
 
+class Notice(msgspec.Struct, frozen=True, kw_only=True):
+    """A message from an operator that belongs to no incident. Without ``services`` it is for the whole page."""
+
+    id: str
+    services: tuple[str, ...]
+    text: str
+    posted_at: datetime
+    ended_at: datetime | None
+
+
 class Summary(msgspec.Struct, frozen=True, kw_only=True):
     """The whole page at the time ``at``. The console sets ``title``.
 
@@ -91,3 +118,4 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     incidents: tuple[Incident, ...] = ()
     incidents_total: int = 0
     maintenance: tuple[Maintenance, ...] = ()
+    notices: tuple[Notice, ...] = ()

@@ -4,7 +4,9 @@ from cfa.api.public.summary import SummaryBuilder, may_be_listed
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
+from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.planned import excluded_windows
 from tests.cfa.checks.story import Story
 from tests.cfa.world import START
 
@@ -25,9 +27,9 @@ class StatusStory(Story):
         """The newest incident."""
         return list(self.stored)[-1]
 
-    def act(self, kind, subject, mute=None, text=""):
+    def act(self, kind, subject, mute=None, text="", services=()):
         """Validate, journal and apply an operator's action."""
-        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, text=text)
+        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, text=text, services=services)
         at, number = START + self.second, self.evaluator.triage.applied + 1
         assert self.evaluator.check_action(action, at) is None
         recorded = RecordedAction(number=number, after=self._cursor, at=at, action=action)
@@ -47,7 +49,9 @@ class StatusStory(Story):
         incidents = self.stored | {incident.id: incident for incident in self.evaluator.incidents()}
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue, at = ServiceCatalogue(self.config.cfa.services), max(self.evaluator.at, START + self.second)
-        return SummaryBuilder(self.evaluator, catalogue, listed, names, at).build(self.log, self.counts)
+        windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
+        book = UptimeBook(self.config.cfa.inventory, UptimeRecord.of(self.evaluator, 0.0, windows), at)
+        return SummaryBuilder(self.evaluator, catalogue, listed, names, book).build(self.log, self.counts)
 
     def outages(self, *names):
         """Return the service, first second and last second of every listed outage."""

@@ -23,16 +23,16 @@ def test_days_in_which_nothing_was_probed_are_cut_out_of_an_outage(failing_secon
     story.run(failing_seconds, down("shop"))
     story.run(120)
     after = [("shop", DAYS + 20, DAYS + 40)] if failing_seconds else []
-    assert story.outages() == [("shop", 0, 19), *after]
+    assert story.outages() == [("shop", 0, 20), *after]
     assert [day.state for day in story.summary().services[0].days[-4:-1]] == ["disrupted", "no_data", "no_data"]
     tickets = [sent.notify for sent in story.sent if sent.incident.finding == "monitoring_blind"]
     assert len(tickets) == 2
 
 
-def test_an_outage_continues_through_a_reboot():
+def test_a_reboot_is_no_downtime():
     story = StatusStory({"shop": {}})
     story.run(20, down("shop"))
     pause(story, 180)
     story.run(20, down("shop"))
     story.run(120)
-    assert story.outages() == [("shop", 0, 220)]
+    assert story.outages() == [("shop", 0, 20), ("shop", 200, 220)]

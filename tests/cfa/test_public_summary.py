@@ -33,13 +33,61 @@ def test_an_outage_has_the_one_duration(story):
     story.run(60)
     summary = story.summary()
     (resolved,) = summary.incidents
-    assert resolved.outages[0].duration_seconds == story.stored[story.incident_id].duration_seconds
+    assert resolved.outages[0].duration_seconds == story.stored[story.incident_id].affected[0].downtime_seconds == 40
     assert (resolved.id, resolved.state, summary.state) == (ongoing.id, "resolved", "operational")
     assert resolved.updated_at > ongoing.updated_at
     assert [(service.title, service.days[-1].state) for service in summary.services] == [
-        ("db", "no_data"),
+        ("db", "operational"),
         ("Web shop", "disrupted"),
     ]
+
+
+def test_healthy_times_in_a_flapping_incident_are_no_outage(story):
+    for _ in range(3):
+        story.run(20, down("shop"))
+        assert (story.states()["shop"], story.summary().incidents[0].state) == ("disrupted", "ongoing")
+        story.run(40)
+        assert (story.states()["shop"], story.summary().incidents[0].state) == ("operational", "resolved")
+    assert story.stored[story.incident_id].state == "open"
+    assert story.outages() == [("shop", 10, 30), ("shop", 70, 90), ("shop", 130, 150)]
+    (shop,) = story.summary("shop").services
+    assert shop.downtime_seconds == shop.days[-1].downtime_seconds == 60
+
+
+def test_the_outages_of_a_partial_failure_add_up_to_its_downtime(story):
+    story.run(120, lambda probe: probe.service == "shop" and probe.second % 2 == 0)
+    story.run(120)
+    summary = story.summary("shop")
+    (outage,) = summary.incidents[0].outages
+    assert summary.services[0].downtime_seconds == outage.downtime_seconds < outage.duration_seconds
+
+
+def test_a_minority_of_locations_is_no_state_and_colours_no_day():
+    story = StatusStory({"shop": {}}, locations=("az1", "az2", "az3"))
+    story.run(150, lambda probe: probe.location == "az3")
+    story.counts = {"shop": {TODAY: (300, 150)}}
+    (shop,) = story.summary().services
+    assert [stored.severity for stored in story.stored.values()] == ["ticket"]
+    assert (shop.state, shop.days[-1].state, shop.uptime) == ("operational", "operational", 1)
+    assert shop.days[-1].availability == pytest.approx(2 / 3)
+
+
+@pytest.mark.parametrize(("exclude", "seconds"), [(True, (20, 30)), (False, (50, 0))])
+def test_only_an_excluded_window_takes_out_downtime(story, exclude, seconds):
+    story.plan(30, scope={"service": "db,sh*"}, repeat="daily", exclude=exclude)
+    story.run(50, down("shop"))
+    story.run(30)
+    (shop,) = story.summary("shop").services
+    assert (shop.downtime_seconds, shop.planned_downtime_seconds) == seconds
+
+
+def test_a_notice_names_only_published_services(story):
+    for text, services in (("all", ()), ("both", ("db", "shop")), ("private", ("db",))):
+        story.act("notice", text, text=text, services=services)
+    assert [(each.text, each.services) for each in story.summary("shop").notices] == [("both", ("shop",)), ("all", ())]
+    story.act("end_notice", "both")
+    story.second += 8 * DAY
+    assert [each.text for each in story.summary().notices] == ["private", "all"]
 
 
 def test_services_that_fail_together_show_their_own_times(story):

@@ -31,7 +31,7 @@ async def summary(config):
 
 
 @pytest.mark.slow
-async def test_updates_on_an_old_incident_and_windows_survive_a_restart(tmp_path):
+async def test_updates_on_an_old_incident_windows_and_notices_survive_a_restart(tmp_path):
     then = time.time() - 10 * 86_400
     closed = {"state": "closed", "closed_at": then + 60}
     old = incident("old", then, scope={"service": "shop"}, **closed)
@@ -47,11 +47,13 @@ async def test_updates_on_an_old_incident_and_windows_survive_a_restart(tmp_path
             assert await act(config, "incidents/i-own/publish", text="Nobody would see this") == 422
             window = {"scope": {"service": "shop"}, "for_seconds": 600, "public_message": "Upgrade"}
             assert (await act(config, "maintenance", **window), await act(config, "silences", **window)) == (201, 422)
+            assert await act(config, "notices", text="Slow payments", services=["shop"]) == 201
             before = await summary(config)
         async with engine(config_for(tmp_path, url, services={"shop": 2})) as config:
             after = await summary(config)
     assert [update["text"] for update in after["incidents"][0]["updates"]] == ["Our review"]
     assert [(window["state"], window["message"]) for window in after["maintenance"]] == [("in_progress", "Upgrade")]
+    assert [notice["text"] for notice in after["notices"]] == ["Slow payments"]
     assert (after["incidents"], after["maintenance"]) == (before["incidents"], before["maintenance"])
 
 
@@ -65,11 +67,11 @@ async def test_the_days_add_up_all_ledgers_in_the_time_zone(tmp_path):
         async with engine(config_for(tmp_path, a.base, **settings)) as config:
 
             async def days_with_data():
-                return [day for day in (await summary(config))["services"][0]["days"] if day["state"] != "no_data"]
+                return [day for day in (await summary(config))["services"][0]["days"] if day["availability"]]
 
             days = await eventually(days_with_data, 120)
     today = datetime.fromtimestamp(now, ZoneInfo(zone)).date().isoformat()
-    assert days == [{"date": today, "state": "degraded", "availability": 0.9}]
+    assert [(day["date"], day["availability"]) for day in days] == [(today, 0.9)]
 
 
 @pytest.mark.slow
@@ -83,15 +85,17 @@ async def test_the_ledger_can_be_read_for_days_on_which_the_clocks_change(tmp_pa
         assert await eventually(lambda: counts.get(["shop"], calendar), 120) == {"shop": {start: (10, 1)}}
 
 
-def test_the_journal_keeps_a_repeating_window_for_as_long_as_it_matters(tmp_path):
+def test_the_journal_keeps_a_repeating_window_or_a_notice_for_as_long_as_it_matters(tmp_path):
     def add(name, repeat):
         mute = Mute(id=name, kind="maintenance", scope={}, starts_at=0, ends_at=60, author="ada", repeat=repeat)
         return OperatorAction(kind="mute", by="ada", subject=name, mute=mute)
 
     end = OperatorAction(kind="expire", by="ada", subject="ended")
     actions = (add("once", None), add("ended", "daily"), add("current", "daily"), end)
+    notices = (("notice", "over"), ("notice", "posted"), ("end_notice", "over"))
+    actions += tuple(OperatorAction(kind=kind, by="ada", subject=name) for kind, name in notices)
     journal = tuple(RecordedAction(number=n, after=0, at=n, action=action) for n, action in enumerate(actions, 1))
     with StateStore(tmp_path / "cfa.sqlite") as store:
         store.apply(Commit(actions=journal), 0)
         store.delete_expired(RETENTION_SECONDS + 100)
-        assert [recorded.action.subject for recorded in store.actions_after(0)] == ["current"]
+        assert [recorded.action.subject for recorded in store.actions_after(0)] == ["current", "posted"]

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 import re
 from datetime import UTC, datetime
 from html import unescape
@@ -15,12 +16,12 @@ from aiohttp import web
 from playwright.async_api import expect
 
 from dashboards.config import ConsoleConfig
+from dashboards.config.logo import MAX_BYTES, read_logo
 from dashboards.console import engine_client
 from dashboards.console.app import run
 from dashboards.status import source
 from dashboards.status.wording import Wording
 from fivenines_core.io.responses import json_response
-from fivenines_core.model.formatting import duration
 from fivenines_core.wire.public_status import Summary
 from tests.cfa.checks.story import down
 from tests.cfa.shell_world import running, serving
@@ -83,7 +84,7 @@ async def test_the_page_shows_titles_local_times_updates_and_maintenance(story):
     facts += ("Tue 25 Nov 03:01 – 04:01 CET", "Repeats weekly", "New <database>", "<script>alert(1)</script>")
     assert [fact for fact in facts if fact not in unescape(during)] == []
     assert [text for text in ("<script>alert", "<database>", "\x1b", "vault") if text in during] == []
-    assert f"Lasted {duration(story.stored[story.incident_id].duration_seconds)}," in after
+    assert ("Lasted 1 min 13 s," in after, "down 1 min 13 s" in after) == (True, True)
     assert "All services are operational" in after
 
 
@@ -105,12 +106,44 @@ async def test_the_feed_is_valid_for_any_text_and_changes_only_with_its_entries(
     assert "&lt;script&gt;alert(1)" in feeds[1].findtext("entry/content", "", ATOM)
 
 
+async def test_nothing_says_that_all_is_well_above_a_notice(story):
+    story.run(60)
+    story.act("notice", "n-1", text="Cards <fail>", services=("shop",))
+    async with status_page(story, public_services=["shop"]) as site:
+        page, _, data, feed, badge = [(await site.get(path)).text for path in PATHS]
+        story.act("end_notice", "n-1")
+        later_page, _, _, later_feed, _ = [(await site.get(path)).text for path in PATHS]
+    assert ("Cards &lt;fail&gt;" in page, "are operational" in page, "tag operational" in page) == (True, False, False)
+    assert ("Cards <fail>" in data, "Cards &amp;lt;fail" in feed, "see notice" in badge) == (True, True, True)
+    assert ("Cards" in later_page, "are operational" in later_page, "(ended)" in later_feed) == (False, True, True)
+
+
+async def test_the_logo_is_public_and_runs_no_script(story, tmp_path):
+    (tmp_path / "token").write_text("s3cret")
+    (tmp_path / "logo").write_text('<svg xmlns="http://www.w3.org/2000/svg"/>')
+    settings = {"read_token_file": tmp_path / "token", "public_services": ["shop"]}
+    async with status_page(story, status_logo_file=tmp_path / "logo", **settings) as site:
+        assert '<img src="status/logo"' in (await site.get("/status")).text
+        headers = (await site.get("/status/logo")).headers
+    assert (headers["Content-Type"], "sandbox" in headers["Content-Security-Policy"]) == ("image/svg+xml", True)
+    async with status_page(story, status_logo_file=tmp_path / "token", **settings) as site:
+        assert ("<img" in (await site.get("/status")).text, (await site.get("/status/logo")).status) == (False, 404)
+
+
+@pytest.mark.parametrize(("size", "problem"), [(None, "cannot be read"), (0, "not a PNG"), (MAX_BYTES + 1, "scale it")])
+def test_an_unsuitable_logo_is_explained(tmp_path, size, problem):
+    if size is not None:
+        (tmp_path / "logo.png").write_bytes(bytes(size))
+    with pytest.raises(ValueError, match=problem):
+        read_logo(tmp_path / "logo.png")
+
+
 async def test_badges_show_the_title_and_since_when(story):
     async with status_page(story) as site:
         badges = [await site.get(f"/status/badges/shop/{kind}.svg") for kind in ("state", "availability")]
     assert [ET.fromstring(badge.text)[0].text for badge in badges] == [
         "Läden <&> 店: disrupted",
-        "Läden <&> 店: 12 % since 24 Nov",
+        "Läden <&> 店: 12.2 % since 24 Nov",
     ]
     assert badges[0].headers["Cross-Origin-Resource-Policy"] == "cross-origin"
 
@@ -127,7 +160,9 @@ async def test_without_the_alarm_engine_nothing_is_operational(story):
     assert [response.status for response in never] == [200, 200, 503, 503, 200]
     assert ("not fully known" in never[0].text, "No incidents" in never[0].text) == (True, False)
     assert ("No data since" in page, 'class="tag operational"' in page, "engine" in page) == (True, False, False)
-    assert ('"state":"operational"' in data, "no data" in badge, old_feed) == (False, True, feed)
+    summary = json.loads(data)
+    assert {each["state"] for each in (summary, *summary["services"])} == {"no_data"}
+    assert ("no data" in badge, old_feed) == (True, feed)
 
 
 @pytest.mark.parametrize(("published", "status"), [([], 401), (["shop"], 200)])

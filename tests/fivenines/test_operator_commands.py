@@ -114,13 +114,24 @@ def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
     assert status == 0, made
     assert "exclusion 1 of the ledger" in made
     assert run(config, "maintenance", "expire", made.split(";")[0], "--by", "bob")[0] == 0
-    for scope in (["--scope", "zone=az*"], ["--scope", "zone=az1", "--scope", "endpoint=fips"], ["--scope", "table=t"]):
-        status, refused = run(config, "maintenance", "add", *scope, *window)
-        assert (status, "by its name" in refused) == (2, True)
+    assert "five-minute interval" in made
+    for scope in ("zone=az*", "zone=az1 --scope endpoint=fips", "service=a,b --anyway", "zone=az1 --repeat daily"):
+        status, made = run(config, "maintenance", "add", "--scope", *scope.split(), *window)
+        assert (status, "to the second" in made, "stay as they are" in made) == (0, True, True)
+        assert run(config, "maintenance", "expire", made.split("expire ")[1].split()[0])[0] == 0
+    assert run(config, "maintenance", "add", "--scope", "table=t", *window)[0] == 2
     listed = run(config, "ledger", "exclude", "--list")[1].splitlines()
     assert [line.split(":")[0] for line in listed] == ["1 (undone)", "2", "3"]
     assert "zone=az2: power works (ann" in listed[0]
     assert "zone=az2: power works (bob" in listed[2]
+
+
+def test_a_notice_is_posted_listed_and_ended(config: Path) -> None:
+    name = run(config, "notice", "add", "Payments are delayed", "--by", "ann")[1].split(":")[0]
+    assert "ann: Payments are delayed" in run(config, "notice", "list")[1]
+    assert run(config, "notice", "end", name)[0] == 0
+    assert "No notices" in run(config, "notice", "list")[1]
+    assert f"{name} (ended)" in run(config, "notice", "list", "--all")[1]
 
 
 SHOP = ("maintenance", "add", "--scope", "service=shop", "--anyway")
@@ -155,8 +166,9 @@ def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) ->
     [
         ([*SHOP, "--for", "1h", "--time-zone", "Europe/Pariss"], "Europe/Paris\n"),
         ([*SHOP, "--for", "1d", "--repeat", "daily"], "before the next begins"),
-        ([*SHOP, "--for", "1h", "--repeat", "daily", "--exclude"], "for one window"),
-        (["maintenance", "add", "--scope", "service=a,b", "--anyway", "--for", "1h", "--exclude"], "needs one service"),
+        (["notice", "add", " "], "must not be empty"),
+        (["notice", "add", "Slow", "--service", "shopp"], "no service 'shopp'"),
+        (["notice", "end", "n-1"], "fivenines notice list"),
         (["silence", "add", "--scope", "service=a", "--scope", "service=b", "--for", "1h"], "service=a,b"),
         (["status", "shop"], "no service shop"),
         (["silence", "add", "--scope", "zone", "--for", "1h"], "--scope zone=az1"),

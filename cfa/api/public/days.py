@@ -7,8 +7,10 @@ from datetime import date, datetime, time, timedelta
 from itertools import groupby, pairwise
 from zoneinfo import ZoneInfo
 
-from cfa.api.public.impact import Impact, Span
+from cfa.api.public.impact import Impact
+from cfa.services.uptime import Timeline, Uptime
 from cfa.statistics.objective import availability
+from cfa.statistics.spans import Span
 from fivenines_core.wire.public_status import Day, State
 
 DAYS = 90
@@ -62,24 +64,31 @@ def service_days(
     impacts: Sequence[Impact],
     maintenance: Iterable[Span],
     *,
+    timeline: Timeline | None,
     healthy: Iterable[Span] = (),
 ) -> tuple[Day, ...]:
     """Return a service's days. One that misses the objective without an incident is put down to its maintenance.
 
+    Without a ``timeline``, as for the store, a day is judged by its counts.
     ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
     """
-    disrupted = calendar.touched_by(span for impact in impacts if impact.is_outage for span in impact.unplanned)
-    degraded = calendar.touched_by(span for impact in impacts for span in impact.unplanned)
+    disrupted = calendar.touched_by(span[:2] for impact in impacts if impact.is_outage for span in impact.unplanned)
+    degraded = calendar.touched_by(span[:2] for impact in impacts for span in impact.unplanned)
     maintained, operational = calendar.touched_by(maintenance), calendar.touched_by(healthy)
 
-    def state_of(index: int, ratio: float | None) -> State:
+    def state_of(index: int, ratio: float | None, excluded_seconds: float) -> State:
         if index in degraded:
             return "disrupted" if index in disrupted else "degraded"
         if ratio is None:
             return "operational" if index in operational else "no_data"
         if ratio >= objective:
-            return "operational"
+            return "maintenance" if excluded_seconds else "operational"
         return "maintenance" if index in maintained else "degraded"
 
-    ratios = [availability(*counts.get(start, (0, 0))) for start in calendar.midnights[:-1]]
-    return tuple(Day(calendar.dates[index], state_of(index, ratio), ratio) for index, ratio in enumerate(ratios))
+    days = []
+    for index, (start, end) in enumerate(pairwise(calendar.midnights)):
+        ratio = availability(*counts.get(start, (0, 0)))
+        figures = timeline.uptime(start, end, objective) if timeline else Uptime()
+        state = state_of(index, figures.uptime if timeline else ratio, figures.planned_downtime_seconds)
+        days.append(Day(calendar.dates[index], state, ratio, figures.uptime, figures.downtime_seconds))
+    return tuple(days)

@@ -1,14 +1,15 @@
-"""Reduce incidents and maintenance windows to the entries that the status page lists (pure)."""
+"""Reduce incidents, notices and maintenance windows to the entries that the status page lists (pure)."""
 
 import uuid
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from math import inf
 
-from cfa.api.public.impact import Impact
+from cfa.api.public.impact import Failure, Impact
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.notice import Notice
 
 _ID_NAMESPACE = uuid.UUID("6f1d5c0e-52b7-4a43-9d3c-59a7f0c1e8b4")
 _PRIVATE_EVENTS = ("acknowledged", "noted", "muted")
@@ -26,30 +27,44 @@ def moment(at: float) -> datetime:
 
 def incident_entry(incident: Incident, impacts: Sequence[Impact], region: str) -> public.Incident | None:
     """Return the entry for an incident's ``impacts`` on published services; None if it has no outage and no update."""
-    spans = [(start, end, impact.service) for impact in impacts if impact.is_outage for start, end in impact.unplanned]
+    failures = [(failure, impact.service) for impact in impacts if impact.is_outage for failure in impact.unplanned]
+    failures.sort(key=lambda pair: -pair[0].start)
     updates = incident.public_updates
-    if not spans and not updates:
+    if not failures and not updates:
         return None
     shown = [impact for impact in impacts if impact.is_outage and impact.unplanned] or impacts
     changes = [entry.at for entry in incident.timeline if entry.event not in _PRIVATE_EVENTS]
-    changes += [at for start, end, _ in spans for at in (start, end) if at < inf]
+    changes += [at for failure, _ in failures for at in failure[:2] if at < inf]
     return public.Incident(
         id=_public_id(region, incident.id),
         state="ongoing" if any(impact.is_open for impact in shown) else "resolved",
         services=tuple(impact.service for impact in shown),
-        started_at=moment(min(spans)[0] if spans else incident.episodes[0].first_failure_at),
+        started_at=moment(failures[-1][0].start if failures else incident.episodes[0].first_failure_at),
         updated_at=moment(max(changes)),
-        outages=tuple(_outage(*span) for span in sorted(spans, key=lambda span: -span[0])),
+        outages=tuple(_outage(*pair) for pair in failures),
         updates=tuple(public.Update(at=moment(entry.at), text=entry.note or "") for entry in reversed(updates)),
     )
 
 
-def _outage(start: float, end: float, service: str) -> public.Outage:
+def _outage(failure: Failure, service: str) -> public.Outage:
+    start, end, downtime = failure
     return public.Outage(
         service=service,
         started_at=moment(start),
         ended_at=None if end == inf else moment(end),
         duration_seconds=None if end == inf else end - start,
+        downtime_seconds=downtime,
+    )
+
+
+def notice_entry(notice: Notice, services: Sequence[str], region: str) -> public.Notice:
+    """Return the entry for a notice, which names only these of its services."""
+    return public.Notice(
+        id=_public_id(region, notice.id),
+        services=tuple(services),
+        text=notice.text,
+        posted_at=moment(notice.posted_at),
+        ended_at=None if notice.ended_at is None else moment(notice.ended_at),
     )
 
 

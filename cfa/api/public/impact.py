@@ -2,16 +2,26 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from math import inf
+from itertools import pairwise
+from math import ceil, inf
+from typing import NamedTuple
 
-from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
+from cfa.services.open_incidents import is_note
+from cfa.services.uptime import Timeline
+from cfa.statistics.spans import Span, clip, insert, subtract, union
 
-Span = tuple[float, float]
-"""A start and an end, which is infinite while the span lasts."""
-MIN_PAUSE_SECONDS = 3_600.0
-"""As in reports, an outage is taken to have continued through a shorter pause, such as a reboot."""
+MAX_GAP_SECONDS = 9.0
+"""Failures this close together are listed as one outage."""
+
+
+class Failure(NamedTuple):
+    """A time in which a service failed. Its end is infinite while it lasts, and its downtime None without a record."""
+
+    start: float
+    end: float
+    downtime_seconds: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,46 +37,37 @@ class Impact:
     is_outage: bool
     is_open: bool
     is_planned: bool = False
-    unplanned: Sequence[Span] = ()
+    unplanned: Sequence[Failure] = ()
 
     @property
     def is_ongoing(self) -> bool:
         """True if the service fails now, and no maintenance explains it."""
-        return any(end == inf for _, end in self.unplanned)
+        return any(failure.end == inf for failure in self.unplanned)
 
 
 def affects_customers(incident: Incident) -> bool:
-    """Return whether requests failed or were slow, unlike with an expiring certificate. Blips do not count."""
-    is_real = incident.severity != "watch" and not incident.is_retracted
+    """Return whether requests failed or were slow. Blips, certificates and a minority of locations do not count."""
+    is_real = incident.severity != "watch" and not incident.is_retracted and not is_note(incident)
     return is_real and bool(incident.operations or incident.evidence.failures)
-
-
-def is_pause(incident: Incident) -> bool:
-    """Return whether an incident records that no canary reported."""
-    return incident.finding == "monitoring_blind"
-
-
-def pauses_in(incidents: Iterable[Incident]) -> list[Span]:
-    """Return the long times, now over, in which nothing was probed. They are unknown, and so no part of an outage."""
-    spans = (span for incident in incidents if is_pause(incident) for span in incident.outages())
-    return [(start, end) for start, end in spans if end is not None and end - start >= MIN_PAUSE_SECONDS]
 
 
 def impact_of(
     incident: Incident,
-    service: str,
+    timeline: Timeline,
     windows: Iterable[Window],
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]],
     at: float,
     *,
-    pauses: Iterable[Span] = (),
+    recovered_at: float | None = None,
 ) -> Impact:
-    """Return an incident's effect on a service.
+    """Return an incident's effect on the timeline's service. ``windows`` have started, and may concern it.
 
-    ``windows`` are those that have started and may concern the service. ``pauses`` come from :func:`pauses_in`.
+    ``recovered_at`` is set if the whole incident, such as a job's, is open only to absorb flapping.
     """
+    service = timeline.service
     part = next((part for part in incident.affected if part.service == service), None)
-    outages = [(start, inf if end is None else end) for start, end in incident.outages(service)]
+    recovered_at = (part.recovered_at if part else recovered_at) or inf
+    outages = [(start, recovered_at if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
     if not (outages and affects_customers(incident)) or incident.folded_into:
         return Impact(service=service, is_outage=False, is_open=is_open)
@@ -80,21 +81,34 @@ def impact_of(
             planned.append((window, window.end))
         elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
             planned.append((window, _contained_until(window, incident)))
-    unplanned = _while_probed(outages, incident, pauses)
-    for window, end in planned:
-        start, until = _widened(window, end, incident, service, is_latest=window is planned[-1][0])
-        unplanned = _without(unplanned, (start, inf if until > at else until))
+    widened = (_widened(window, end, incident, service, is_latest=window is planned[-1][0]) for window, end in planned)
+    covered = union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
+    unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
     is_outage = incident.severity == "page" and (part is None or part.was_due)
-    is_planned = is_open and all(end < inf for _, end in unplanned)
+    is_planned = is_open and all(failure.end < inf for failure in unplanned)
     return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
 
 
-def _while_probed(outages: list[Span], incident: Incident, pauses: Iterable[Span]) -> list[Span]:
-    """Cut the pauses out of a failure of checks. It goes on after a pause only if a probe has failed since."""
-    for start, end in pauses if incident.affected else ():
-        is_over = incident.recovery is not None and incident.recovery.last_failure_at <= start + BLIND_SECONDS
-        outages = _without(outages, (start, inf if is_over else end))
-    return outages
+def _failures(
+    incident: Incident, outage: Span, timeline: Timeline, planned: Sequence[Span], at: float
+) -> list[Failure]:
+    """Return the unplanned failures in one of an incident's outages: as recorded, or else by the incident's times."""
+    start, end = outage
+    unplanned = subtract([outage], planned)
+    rows = [row for row in timeline.rows(start - 1, min(end, at) + 1) if row.incident == incident.id]  # it rounds
+    if not rows:
+        pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
+        return [Failure(*span) for span in subtract(unplanned, pauses)]
+    spans: list[Span] = []
+    for stretch in timeline.stretches(rows[0].began_at, rows[-1].ended_at):
+        insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
+    spans = subtract(spans, planned)
+    if unplanned and unplanned[-1][1] == inf:
+        insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
+    return [
+        Failure(since, until, timeline.uptime(since, min(until, at + 1), 1.0).downtime_seconds)
+        for since, until in spans
+    ]
 
 
 def _has_muted(window: Window, incident: Incident) -> bool:
@@ -127,13 +141,3 @@ def _widened(window: Window, end: float, incident: Incident, service: str, *, is
     else:
         has_outlasted = incident.recovery is None or incident.recovery.last_failure_at >= end
     return start, end if has_outlasted else inf
-
-
-def _without(spans: Iterable[Span], planned: Span) -> list[Span]:
-    remaining = []
-    for start, end in spans:
-        if start < planned[0]:
-            remaining.append((start, min(end, planned[0])))
-        if end > planned[1]:
-            remaining.append((max(start, planned[1]), end))
-    return remaining

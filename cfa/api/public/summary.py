@@ -1,28 +1,33 @@
 """Assemble the status page's summary of the published services at one moment (pure)."""
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from fnmatch import fnmatchcase
 from typing import Any
 from zoneinfo import ZoneInfo
 
 from cfa.api.public.days import CountsByDay, calendar_until, service_days
-from cfa.api.public.entries import incident_entry, maintenance_entry, moment
-from cfa.api.public.impact import Impact, affects_customers, impact_of, is_pause, pauses_in
+from cfa.api.public.entries import incident_entry, maintenance_entry, moment, notice_entry
+from cfa.api.public.impact import Impact, affects_customers, impact_of
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog, Window
 from cfa.incidents.silence import Mute, matches
 from cfa.services.board import ServiceBoard
+from cfa.services.book import UptimeBook
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.open_incidents import recovered_at
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.service_points import MAX_SERVICES
 
 MAX_INCIDENTS = 50
 MAX_PAST_WINDOWS = 20
 AVAILABILITY_DAYS = 30
+ENDED_NOTICE_SECONDS = 7 * 86_400.0
+"""An ended notice stays in the summary for so long, so that the readers of the feed learn of its end."""
 _STATES: Mapping[str, public.State] = {
     "ok": "operational",
     "maintenance": "maintenance",
@@ -35,7 +40,7 @@ _STATES: Mapping[str, public.State] = {
 def may_be_listed(incident: Incident) -> bool:
     """Return whether the status page needs to know about an incident."""
     is_published = any(entry.event == "published" for entry in incident.timeline)
-    return affects_customers(incident) or is_pause(incident) or is_published
+    return affects_customers(incident) or is_published
 
 
 class SummaryBuilder:
@@ -47,16 +52,18 @@ class SummaryBuilder:
         catalogue: ServiceCatalogue,
         incidents: Collection[Incident],
         names: Sequence[str],
-        at: float,
+        book: UptimeBook,
     ) -> None:
+        at, self._published = book.at, set(names)
         self._evaluator, self._catalogue, self._incidents, self._at = evaluator, catalogue, incidents, at
         self._inventory = evaluator.config.inventory
         self._region = evaluator.config.region
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
-        board = ServiceBoard(evaluator, catalogue, harmful, at)
-        numbers = board.find(names=set(names))
+        board = ServiceBoard(evaluator, catalogue, harmful, at, book)
+        numbers = board.find(names=self._published)
         self.rows = {row["name"]: row for row in map(board.row, numbers[:MAX_SERVICES])}
         """The published services that the alarm engine knows, by name."""
+        self._timelines = {name: book.timeline(name) for name in self.rows}
         self.calendar = calendar_until(at, self._inventory.time_zone)
         self._names = list(dict.fromkeys(names)) or sorted(
             self.rows, key=lambda name: self._inventory.title_of(name).casefold()
@@ -71,10 +78,14 @@ class SummaryBuilder:
             for name in (names or self.rows) if window.has_started(self._at) else ():
                 started[name].append(window)
         impacts: dict[str, list[Impact]] = defaultdict(list)
-        entries, pauses = [], pauses_in(self._incidents)
+        entries = []
         for incident in self._incidents:
+            expand_scope, up_since = (
+                self._evaluator.triage.expand_scope,
+                recovered_at(incident, self._evaluator.jobs.jobs),
+            )
             own = [
-                impact_of(incident, name, started[name], self._evaluator.triage.expand_scope, self._at, pauses=pauses)
+                impact_of(incident, self._timelines[name], started[name], expand_scope, self._at, recovered_at=up_since)
                 for name in self._catalogue.services_of(incident)
                 if name in self.rows
             ]
@@ -83,7 +94,12 @@ class SummaryBuilder:
             if own and (entry := incident_entry(incident, own, self._region)):
                 entries.append(entry)
         entries.sort(key=lambda entry: (entry.state == "ongoing", entry.started_at, entry.id), reverse=True)
-        services = tuple(self._service(name, impacts[name], started[name], counts.get(name)) for name in self._names)
+        notices = tuple(self._notices(reversed(maintenance.notices.values())))
+        named = {name for notice in notices if notice.ended_at is None for name in notice.services}
+        services = tuple(
+            self._service(name, impacts[name], started[name], counts.get(name), has_notice=name in named)
+            for name in self._names
+        )
         states = {service.state for service in services}
         return public.Summary(
             at=moment(self._at),
@@ -94,7 +110,15 @@ class SummaryBuilder:
             incidents=tuple(entries[:MAX_INCIDENTS]),
             incidents_total=len(entries),
             maintenance=self._maintenance(announced),
+            notices=notices,
         )
+
+    def _notices(self, notices: Iterable[Notice]) -> Iterator[public.Notice]:
+        """Yield the current and recent notices, except those that are only about unpublished services."""
+        for notice in notices:
+            names = [name for name in notice.services if name in self._published or not self._published]
+            if (names or not notice.services) and self._at - (notice.ended_at or self._at) < ENDED_NOTICE_SECONDS:
+                yield notice_entry(notice, names, self._region)
 
     def _announced(self, windows: Sequence[Window]) -> list[tuple[Window, list[str]]]:
         """Pair each public window with its services."""
@@ -120,18 +144,34 @@ class SummaryBuilder:
         return tuple(maintenance_entry(window, names, self._at, self._region) for window, names in (*current, *recent))
 
     def _service(
-        self, name: str, impacts: Sequence[Impact], windows: Sequence[Window], counts: CountsByDay | None
+        self,
+        name: str,
+        impacts: Sequence[Impact],
+        windows: Sequence[Window],
+        counts: CountsByDay | None,
+        *,
+        has_notice: bool,
     ) -> public.Service:
         if (row := self.rows.get(name)) is None:
-            return public.Service(name=name, title=self._inventory.title_of(name))
+            return public.Service(name=name, title=self._inventory.title_of(name), has_notice=has_notice)
         spans = ((window.start, min(window.end, self._at)) for window in windows)
         job = self._evaluator.jobs.jobs.get(name) if row["job_only"] else None
         healthy = job.healthy_spans(self._at) if job else ()
-        days = service_days(self.calendar, counts or {}, row["objective"], impacts, spans, healthy=healthy)
+        timeline = self._timelines[name] if row["has_uptime"] else None
+        days = service_days(
+            self.calendar, counts or {}, row["objective"], impacts, spans, timeline=timeline, healthy=healthy
+        )
         return public.Service(
             name=name,
             title=self._inventory.title_of(name),
             state=self._state(row, impacts),
+            has_notice=has_notice,
+            has_uptime=row["has_uptime"],
+            uptime=row["uptime"],
+            uptime_estimated=row["uptime_estimated"],
+            uptime_meets_objective=None if row["uptime"] is None else row["uptime"] >= row["objective"],
+            downtime_seconds=row["downtime_seconds"],
+            planned_downtime_seconds=row["planned_downtime_seconds"],
             availability=row["availability"],
             meets_objective=None if row["availability"] is None else row["availability"] >= row["objective"],
             watched_since=self._watched_since(row, days),

@@ -39,18 +39,18 @@ class ActionRows:
         return [_decode_action(row) for row in rows]
 
     def _delete_actions_before(self, cutoff: float) -> None:
-        """Delete old actions, except those that created a repeating window which still applied after ``cutoff``."""
+        """Delete old actions, except those that created a notice or a repeating window still in force at ``cutoff``."""
         expired = []
-        repeating: dict[str, int] = {}
+        lasting: dict[str, int] = {}
         for row in self._db.execute("SELECT * FROM actions WHERE at < ? ORDER BY number", (cutoff,)).fetchall():
             recorded = _decode_action(row)
             action = recorded.action
-            if action.mute is not None and action.mute.repeat:
-                repeating[action.subject] = recorded.number
+            if action.kind == "notice" or (action.mute is not None and action.mute.repeat):
+                lasting[action.subject] = recorded.number
                 continue
             expired.append(recorded.number)
-            if action.kind == "expire" and action.subject in repeating:
-                expired.append(repeating.pop(action.subject))
+            if action.kind in ("expire", "end_notice") and action.subject in lasting:
+                expired.append(lasting.pop(action.subject))
         self._db.executemany("DELETE FROM actions WHERE number = ?", [(number,) for number in expired])
 
     def _reset_action_positions(self) -> None:

@@ -80,13 +80,17 @@ async function act(action, done, form) {
   }
 }
 
-async function plan({ kind, name, ...rest }) {
+async function plan({ kind, name, exclude, ...rest }) {
   name = name.trim();
   for (const service of kind === "service" && !/[*?[]/.test(name) ? name.split(/\s*,\s*/) : []) {
     const response = await fetch(`${ROOT}services/${encodeURIComponent(service)}`, { method: "HEAD" });
     if (response.status === 404) throw new Error(`there is no service "${service}"`);
   }
-  return post("api/maintenance", { ...rest, scope: { [kind]: name } });
+  return post("api/maintenance", { ...rest, exclude: Boolean(exclude), scope: { [kind]: name } });
+}
+
+function announce({ text, services }) {
+  return post("api/notices", { text, services: services.split(",").map((name) => name.trim()).filter(Boolean) });
 }
 
 document.addEventListener("click", ({ target }) => {
@@ -103,6 +107,7 @@ document.addEventListener("submit", (event) => {
   if (form.closest("#search, #sign-in")) return;
   event.preventDefault();
   if (form.id === "plan") act(() => plan(fields(form)), "Maintenance added", form);
+  else if (form.id === "announce") act(() => announce(fields(form)), "Notice posted", form);
   else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope), severity: chosen.severity }), chosen.done, form);
 });
 

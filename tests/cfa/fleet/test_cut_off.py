@@ -9,6 +9,7 @@ from cfa.api.public.impact import impact_of
 from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.reports.stored_incidents import read_incidents
+from cfa.services.book import UptimeBook, UptimeRecord
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from fivenines_core.wire.codec import Batch, decode_feed
@@ -106,14 +107,15 @@ class Centre(FleetStory):
         """Return the outages in the report as service, start and end, which the status page must show too."""
         reported = read_incidents(self.folder / "state.db", self.config.cfa.inventory, START, START + 9000)
         outages = sorted((each.service, each.began_at, each.ended_at) for one in reported for each in one.outages)
+        book = UptimeBook(self.config.cfa.inventory, UptimeRecord.of(self.evaluator, 0.0), START + self.second)
         public = [
             (service, start, None if end == float("inf") else end)
             for incident in self.evaluator.incidents()
             for service in incident.services
             if incident.category == "availability"
-            for start, end in impact_of(incident, service, (), dict, START + self.second).unplanned
+            for start, end, _ in impact_of(incident, book.timeline(service), (), dict, book.at).unplanned
         ]
-        assert sorted(public) == outages
+        assert sorted(public) == [pytest.approx(outage, abs=1) for outage in outages], "downtime is in whole seconds"
         return [(service, int(start - START), end and int(end - START)) for service, start, end in outages]
 
     def waiting(self):
