@@ -176,6 +176,14 @@ def test_a_window_does_not_hide_the_outage_before_it(story):
     assert story.summary().incidents[0].state == "ongoing", "it has not recovered"
 
 
+def test_planned_work_does_not_reopen_a_disruption(story):
+    story.run(20, down("shop"))
+    story.run(40)
+    story.plan(600)
+    story.run(20, down("shop"))
+    assert (story.states()["shop"], story.summary().incidents[0].state) == ("maintenance", "resolved")
+
+
 def test_a_window_added_a_moment_late_leaves_no_disruption():
     story = StatusStory({"shop": {"page_after": "30s"}})
     story.run(10, down("shop"))

@@ -86,6 +86,8 @@ def impact_of(
     unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
     is_outage = incident.severity == "page" and (part is None or part.was_due)
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
+    if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
+        is_open = False
     return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
 
 
