@@ -14,7 +14,7 @@ from cfa.messages.description import (
     went_down_at,
 )
 from cfa.messages.message import Fact, ServiceRow
-from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.formatting import duration, join_names, percent
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
@@ -41,7 +41,6 @@ def describe_checks(situation: Situation) -> Description:
         services=tuple(names),
         rows=tuple(rows) if len(parts) > 1 else (),
         facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
-        spends_budget=True,
         steps=tuple(_steps(situation, failing)),
     )
 
@@ -96,7 +95,11 @@ def _shared_address(parts: Sequence[AffectedService]) -> str | None:
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     incident = situation.incident
     origin = _origin(situation.inventory, failing[0]) if _share_locations(situation.inventory, failing) else ""
-    since = situation.since_time(min(part.since or incident.first_failure_at for part in failing))
+    began = min(part.since or incident.first_failure_at for part in failing)
+    if all(part.recovered_at for part in failing):
+        ago = duration(situation.at - max(part.recovered_at or 0.0 for part in failing))
+        return f"Recovered {ago} ago; watching. It began at {situation.time(began)}."
+    since = situation.since_time(began)
     partial = [part for part in failing if _is_partial(incident, part)]
     if len(partial) == len(failing):
         return f"{percent(incident.evidence.share)} of probes have failed {since}{origin}."
@@ -142,7 +145,7 @@ def _rows(situation: Situation, parts: Sequence[AffectedService], *, with_origin
 
 def _outcome(part: AffectedService) -> str:
     if part.state != "recovered":
-        return "failing"
+        return "recovered; watching" if part.recovered_at else "failing"
     return (
         "recovered"
         if part.has_recovered

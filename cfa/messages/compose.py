@@ -6,11 +6,12 @@ from dataclasses import replace
 from cfa.incidents.alert_status import OUTLASTED, RESTORED
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification
+from cfa.messages.cost import cost_facts
 from cfa.messages.description import Description, Situation
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.titles import describe
-from fivenines_core.model.formatting import budget_percent, duration
+from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_WORDS = 70
@@ -86,7 +87,7 @@ def _open_message(situation: Situation, description: Description, context: Messa
         *_note_facts(incident, situation.at),
         *description.facts,
         *related,
-        *_cost_facts(situation, description),
+        *cost_facts(situation, description),
         *owners,
     ]
     step = description.steps[0] if context.is_stored else "nothing to do; it ends by itself"
@@ -110,20 +111,10 @@ def _closing_message(situation: Situation, description: Description, context: Me
     facts = [
         *_note_facts(incident, situation.at),
         *([Fact("Problem", problem)] if incident.evidence.failures and not message.services else []),
-        *_cost_facts(situation, description),
+        *cost_facts(situation, description),
         *_remark_facts(situation),
     ]
     return _with_facts(message, facts, *(Fact("Next", step) for step in ending.steps))
-
-
-def _cost_facts(situation: Situation, description: Description) -> Iterator[Fact]:
-    """Yield what the incident has cost. Of several services, it names the one that lost most."""
-    incident = situation.incident
-    if description.spends_budget and (burned := incident.evidence.budget_burned):
-        worst = max(incident.affected, key=lambda part: part.budget_burned or 0.0, default=None)
-        owner = f" of {situation.names([worst.service])}" if worst and len(incident.affected) > 1 else ""
-        label = "Cost so far" if incident.state == "open" else "Cost"
-        yield Fact(label, f"{budget_percent(burned)} of the 30-day error budget{owner}")
 
 
 def _remark_facts(situation: Situation) -> Iterator[Fact]:

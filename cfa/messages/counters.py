@@ -1,11 +1,15 @@
 """Describe an incident found in request counts: failures that servers or customers report, or slowness (pure)."""
 
-from cfa.messages.description import Description, Situation, some_of
+from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
 from cfa.messages.message import Fact
 from cfa.messages.store import STORE, operations_text, services_in
 from fivenines_core.model.formatting import percent
+from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.requests import short_request
 from fivenines_core.model.subject import service_of
 
+PAUSE_SECONDS = 60.0
+"""An incident's start may be rounded down by this much. Slowness that began even later has come back."""
 SOURCES = {
     "server": "as counted by its servers",
     "client": "as counted by customers' SDKs",
@@ -18,6 +22,7 @@ def describe_counters(situation: Situation) -> Description:
     incident, services = situation.incident, services_in(situation.incident)
     name, where = situation.names(services), _where(situation)
     is_store, is_masked = services == (STORE,), incident.finding == "masked_by_retries"
+    known = situation.inventory.services
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
         subject=f"{name}{where}",
@@ -28,7 +33,7 @@ def describe_counters(situation: Situation) -> Description:
             *([Fact("Customers", "their calls succeed after retries")] if is_masked else []),
             *_worst_facts(situation),
         ),
-        spends_budget=True,
+        spends_budget=is_store or any(known[each].probes_per_second for each in services if each in known),
         steps=(step,),
     )
 
@@ -38,15 +43,35 @@ def describe_slowness(situation: Situation) -> Description:
     incident, services = situation.incident, services_in(situation.incident)
     name, where = situation.names(services), _where(situation)
     too_long = "too long" if incident.slow_ms is None else f"over {incident.slow_ms:,g} ms"
+    lead = f"{_counts(situation)} have taken {too_long} {situation.since}."
+    began = min((example.at for example in incident.examples), default=0.0)
+    if began >= incident.first_failure_at + PAUSE_SECONDS:
+        first = situation.time(incident.first_failure_at)
+        lead = (
+            f"Slow since {situation.time(began)}, and earlier at {first}. {_counts(situation)} have taken {too_long}."
+        )
+    slow = [(_slow_part(situation, example.endpoint), example.detail) for example in incident.examples]
+    on_check = f" on {slow[0][0]}" if len(slow) == 1 and slow[0][0] and "service" in incident.scope else ""
+    latencies = "; ".join(f"{part} {detail}".lstrip() for part, detail in slow[:MAX_NAMES])
     return Description(
         subject=f"{name}{where}",
-        title=f"{name}: slow responses{where}",
-        lead=f"{_counts(situation)} have taken {too_long} {situation.since}.",
+        title=f"{name}: slow responses{where or on_check}",
+        lead=lead,
         services=services,
-        facts=_worst_facts(situation),
+        facts=(Fact("Slow responses", latencies),) if slow else _worst_facts(situation),
         steps=("check its load, its dependencies and its last deployment",),
         recovery="fast again",
     )
+
+
+def _slow_part(situation: Situation, name: str) -> str:
+    """Return the request of a check, or the short name of a route. Among several services, the full name says more."""
+    first, *others = services_in(situation.incident)
+    if others:
+        return name
+    service = situation.inventory.services.get(first)
+    check = service.checks.get(name) if service else None
+    return shorten(short_request(check.request), MAX_NAME_CHARS) if check and check.request else _short_name(name)
 
 
 def _counts(situation: Situation) -> str:

@@ -23,7 +23,7 @@ class Description:
 
     ``subject`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
     relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``
-    is the word for its end, as in "back after 3 min". ``spends_budget`` is true if it costs error budget.
+    is the word for its end, as in "back after 3 min". ``spends_budget`` is true if it costs a store's budget.
     """
 
     subject: str

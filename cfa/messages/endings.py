@@ -46,8 +46,8 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         return Ending(f"{subject}: false alarm", "The canaries that reported it were faulty themselves.")
     if incident.closed_reason == CENTRE_CUT_OFF:
         lead = (
-            f"From {began} the centre reached nothing, while other locations kept probing. Its failed probes cost no "
-            "error budget. Any outage that the others saw is reported separately."
+            f"From {began} the centre reached nothing, while other locations kept probing. Its failed probes are not "
+            "downtime. Any outage that the others saw is reported separately."
         )
         return Ending(f"{subject}: false alarm, the centre had lost its network", lead, ("check the centre's network",))
     if incident.is_test:

@@ -1,11 +1,16 @@
 """Describe incidents in which no request fails yet: certificates, stale replicas and a stalled archive (pure)."""
 
+import re
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
 from cfa.messages.description import Description, Situation, some_of
 from cfa.messages.message import Fact
 from cfa.messages.store import STORE, place_of, services_in
 from fivenines_core.model.reasons import REASONS
 
 MAX_LISTED = 5
+_END = re.compile(r"ends at (\d{4}-\d\d-\d\d \d\d:\d\d) UTC")
 
 
 def describe_certificates(situation: Situation) -> Description:
@@ -14,13 +19,22 @@ def describe_certificates(situation: Situation) -> Description:
     name = situation.names(incident.blast_radius.tables)
     return Description(
         subject=f"certificate of {name}",
-        title=f"{name}: {reason.phrase}",
+        title=f"{name}: {_expiry(situation) or reason.phrase}",
         lead=f"Still valid, so requests succeed. First seen at {situation.time(incident.first_failure_at)}.",
         services=incident.blast_radius.tables,
         facts=tuple(Fact(f"Check {e.endpoint}", e.detail) for e in incident.examples[:MAX_LISTED] if e.detail),
         steps=(f"{reason.step}, and reload the servers",),
         recovery="no more warnings",
     )
+
+
+def _expiry(situation: Situation) -> str:
+    """Say on which day the first certificate expires, in the reader's time zone; nothing if no example tells."""
+    ends = {match[1] for example in situation.incident.examples if (match := _END.match(example.detail or ""))}
+    if not ends:
+        return ""
+    first = datetime.fromisoformat(f"{min(ends)}Z").astimezone(ZoneInfo(situation.inventory.time_zone))
+    return f"{'first ' * (len(ends) > 1)}certificate expires on {first.day} {first:%b %Y}"
 
 
 def describe_replicas(situation: Situation) -> Description:

@@ -1,6 +1,6 @@
 """Slow is a fault of its own: told as slow, never as down, and no availability moves."""
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import replace
 
 import pytest
@@ -10,6 +10,7 @@ from cfa.delivery.destinations.log import log_entry
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.notification import Notification
+from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
 from tests.cfa.on_call import with_kinds
@@ -19,7 +20,7 @@ from tests.cfa.world import START
 CONFIG = CfaConfig.model_validate({"objectives": {"slow": {"shop": {"limit_ms": 500}, "search": {"limit_ms": 500}}}})
 
 
-def measured(seconds: int, slow: range, *, hosts: int = 6) -> Iterator[FeedEntry]:
+def measured(seconds: int, slow: Container[int], *, hosts: int = 6) -> Iterator[FeedEntry]:
     """Every answer takes 3 ms; those of ``shop`` 1.5 s while it is ``slow``."""
     for entry in feed(seconds, lambda *_: False):
         if int(entry.host[2]) * 2 + int(entry.host[-1]) - 2 > hosts:
@@ -80,3 +81,13 @@ def test_what_is_slow_outlives_a_restart() -> None:
         Evaluator.restore(CONFIG, first.snapshot()), iter(one for one in entries if one.received_at >= START + 130)
     )
     assert [event.event for event in (*before, *after)] == ["opened", "paged", "closed"]
+    assert after[-1].incident.examples == before[-1].incident.examples != ()
+
+
+@pytest.mark.slow
+def test_the_message_names_the_check_and_its_latency_and_tells_an_earlier_burst_from_the_start() -> None:
+    last = said(Evaluator(CONFIG), measured(220, {*range(20, 70, 7), *range(113, 220, 3)}, hosts=1))[-1]
+    message = describe_incident(last.incident, MessageContext("http://console"), last.at)
+    assert message.lead.startswith("Slow since 16:01:53 UTC, and earlier at 16:00:20 UTC.")
+    assert f"{last.incident.examples[0].endpoint} typically 1 s to 2 s" in message.text
+    assert "Cost" not in message.text

@@ -17,6 +17,7 @@ from cfa.detectors.counters.rowsets import sides
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.incidents.incident import (
     BlastRadius,
+    FailureExample,
     Finding,
     Incident,
     IncidentEvidence,
@@ -50,6 +51,7 @@ class AlertContext:
     ticket: str = ""
     limit_ms: float | None = None
     """The latency limit for an alert about slow responses; None for one about failed requests."""
+    examples: tuple[FailureExample, ...] = ()
 
 
 def default_context(alert: CounterAlert) -> AlertContext:
@@ -107,6 +109,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         ),
         children=tuple(alert.children),
         slow_ms=context.limit_ms,
+        examples=context.examples,
     )
 
 

@@ -110,7 +110,7 @@ class RequestFailureDetector:
                 continue
             if self._should_count(series):
                 self._count(reading, entry.received_at, (good, bad, excluded))
-            reports = self._failure_reports.get((_table_name(series), SIDES.index(series.operation.side)))
+            reports = self._failure_reports.get((table_name(series), SIDES.index(series.operation.side)))
             if reports is not None and series.level is Level.CALL:
                 reports.calls, reports.calls_failed = reports.calls + good + bad, reports.calls_failed + bad
 
@@ -125,7 +125,7 @@ class RequestFailureDetector:
         """Add a reading's (good, bad, excluded) ``counts`` to its table, and record which host reported failures."""
         series, table_index = reading.series, self.counter_set.table_index
         vantage = Vantage.SERVER if series.vantage is Vantage.SERVER else Vantage.CUSTOMER
-        table = _table_name(series)
+        table = table_name(series)
         if table_index.find_subject(vantage, table) is None and len(table_index.tables) >= MAX_SUBJECTS:
             self.dropped_requests += sum(counts)
             return
@@ -250,7 +250,7 @@ class RequestFailureDetector:
         self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}
 
 
-def _table_name(series: Series) -> str:
+def table_name(series: Series) -> str:
     """Return the name to count a series under; a service without a route gets a trailing slash, as in ``shop/``."""
     is_service = "/" not in series.table and service_of(series.table, series.operation)
     return f"{series.table}/" if is_service else series.table

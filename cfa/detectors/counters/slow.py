@@ -4,17 +4,53 @@ Slowness has its own objective and incidents, and does not affect availability. 
 from customers and servers that report request durations.
 """
 
+from bisect import bisect_left
 from collections.abc import Mapping
+from itertools import accumulate, zip_longest
+from typing import Any
 
+import msgspec
+
+from cfa.config.policy import EPISODE_GAP_SECONDS
 from cfa.config.slow import SlowObjective
 from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.request_failures import ONE_CUSTOMER_ALONE, RequestFailureDetector
+from cfa.detectors.counters.request_failures import MAX_SUBJECTS, ONE_CUSTOMER_ALONE, RequestFailureDetector, table_name
+from cfa.incidents.incident import FailureExample, IncidentEvent
+from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
-from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.latency_limit import buckets_within
-from fivenines_core.wire.series import FeedEntry
+from fivenines_core.model.subject import is_check, owner_of
+from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry, Reading
+
+MAX_EXAMPLES = 10
+FAST_TO_END = 5
+FORGET_SECONDS = 86_400.0
+
+
+class SlowSpell(msgspec.Struct):
+    """The latest run of slow responses of one check, route or table, with their histogram.
+
+    It is over after a pause with enough ``fast`` responses. It describes an alert, and has no say in opening one.
+    """
+
+    table: str
+    endpoint: str
+    since: float
+    last_at: float = 0.0
+    latency: list[int] = []
+    fast: int = 0
+    is_over: bool = False
+
+    def example(self, limit_ms: float) -> FailureExample:
+        """Return its start, and the bounds of its median latency."""
+        bucket = bisect_left(list(accumulate(self.latency)), sum(self.latency) / 2)
+        bounds = (0.0, *latency_bounds(limit_ms))[bucket : bucket + 2]
+        low, *high = (f"{ms / 1000:g} s" if ms >= 1000 else f"{ms:g} ms" for ms in bounds)
+        detail = f"typically {low} to {high[0]}" if high else f"typically over {low}"
+        return warning_example(self.since, "slow", self.endpoint or self.table, detail)
 
 
 class SlowResponseDetector(RequestFailureDetector):
@@ -29,6 +65,7 @@ class SlowResponseDetector(RequestFailureDetector):
         objectives = {table: latency_objective.objective for table, latency_objective in slow.items()}
         super().__init__((region, Objective(max(objectives.values()), objectives), false_pages_per_year, None), triage)
         self._slow = slow
+        self._spells: dict[tuple[str, str], SlowSpell] = {}
 
     def _limit(self, table: str) -> float | None:
         """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
@@ -42,6 +79,34 @@ class SlowResponseDetector(RequestFailureDetector):
             if limit is not None and reading.latency and self._should_count(reading.series):
                 within = sum(reading.latency[: buckets_within(limit)])
                 self._count(reading, entry.received_at, (within, sum(reading.latency) - within, 0))
+                self._follow_spell(reading, buckets_within(limit))
+
+    def _follow_spell(self, reading: Reading, fast_buckets: int) -> None:
+        series, at, slow = reading.series, float(reading.at), reading.latency[fast_buckets:]
+        check = series.endpoint if series.vantage is Vantage.CANARY and is_check(series.operation) else None
+        spell = self._spells.get(key := (table_name(series), check or ""))
+        if any(slow) and (spell or len(self._spells) < MAX_SUBJECTS):
+            if spell is None or spell.is_over:
+                spell = self._spells[key] = SlowSpell(*key, at)
+            spell.latency = [a + b for a, b in zip_longest(spell.latency, [0] * fast_buckets + [*slow], fillvalue=0)]
+            spell.last_at, spell.fast = max(at, spell.last_at), 0
+        elif spell:
+            spell.fast += sum(reading.latency)
+            spell.is_over = spell.fast >= FAST_TO_END and at - spell.last_at > EPISODE_GAP_SECONDS
+
+    def evaluate(self, at: float) -> list[IncidentEvent]:
+        """Forget old spells, and evaluate the counts."""
+        if self.counter_set.is_tick_due(at):
+            self._spells = {key: spell for key, spell in self._spells.items() if at - spell.last_at < FORGET_SECONDS}
+        return super().evaluate(at)
+
+    def _examples(self, alert: CounterAlert) -> tuple[FailureExample, ...]:
+        """Describe the alert's main spell, and those that had not ended before it."""
+        tables = {self.counter_set.table_index.tables[subject] for subject in alert.subjects().tolist()}
+        spells = [spell for spell in self._spells.values() if spell.table in tables and spell.last_at >= alert.since]
+        spells.sort(key=lambda spell: (spell.is_over, -sum(spell.latency)))
+        current = [spell for spell in spells if not spell.is_over or spell.last_at >= spells[0].since]
+        return tuple(spell.example(limit) for spell in current[:MAX_EXAMPLES] if (limit := self._limit(spell.table)))
 
     def _alert_context(self, alert: CounterAlert) -> AlertContext:
         reports, table = self._combined_reports(alert), self.counter_set.table_index.tables[int(alert.rows[0]) // 2]
@@ -51,4 +116,15 @@ class SlowResponseDetector(RequestFailureDetector):
             finding="slow",
             ticket=ONE_CUSTOMER_ALONE if reports.is_one_customer else "",
             limit_ms=self._limit(table),
+            examples=self._examples(alert),
         )
+
+    def state(self) -> dict[str, Any]:
+        """Return the state to store in a snapshot."""
+        return super().state() | {"spells": list(self._spells.values())}
+
+    def load(self, state: dict[str, Any]) -> None:
+        """Restore the state returned by :meth:`state`."""
+        super().load(state)
+        spells = msgspec.convert(state.get("spells", []), list[SlowSpell])
+        self._spells = {(spell.table, spell.endpoint): spell for spell in spells}

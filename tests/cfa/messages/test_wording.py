@@ -64,7 +64,9 @@ def test_incidents_of_older_releases_get_the_same_kind_of_title() -> None:
         old = Incident.from_json(stored)
         assert not JARGON.search(title_of(old)), name
         assert describe_incident(old, context, notification.at).lead, name
-        if len(notification.incident.affected) == 1 or name in ("counters", "certificate", "no canaries"):
+        if name == "certificate":
+            assert title_of(old) == "shop: certificate expires soon"
+        if len(notification.incident.affected) == 1 or name in ("counters", "no canaries"):
             assert title_of(old) == title_of(notification.incident), name
 
 
@@ -198,7 +200,7 @@ def test_the_all_clear_and_the_api_give_the_same_duration_and_cost() -> None:
     message, view = last_message(story), incident_view(story.evaluator.incidents()[0])
     assert message.first_line == f"RESOLVED shop: back after {duration(view['duration_seconds'])}"
     assert duration(view["duration_seconds"]) == "1 min 13 s"
-    assert facts(message)["Cost"].startswith(f"{budget_percent(view['evidence']['budget_burned'])} of")
+    assert facts(message)["Cost"] == "down 1 min 13 s; 30 days allow 4 min 19 s"
     assert view["evidence"]["budget_burned"] == pytest.approx(73 / (0.0001 * 30 * 86_400))
 
 

@@ -1,0 +1,38 @@
+"""Say what an incident has cost: downtime for checks, and a part of the error budget for a store (pure)."""
+
+from collections.abc import Iterator
+
+from cfa.incidents.incident import AffectedService
+from cfa.messages.description import Description, Situation
+from cfa.messages.message import Fact
+from fivenines_core.model.formatting import budget_percent, duration
+from fivenines_core.model.inventory import BUDGET_SECONDS
+
+
+def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]:
+    """Yield the cost, if the incident has one and it is known."""
+    incident, services = situation.incident, situation.inventory.services
+    label = "Cost so far" if incident.state == "open" else "Cost"
+    has_checks = any(services[name].checks for name in description.services if name in services)
+    if any(part.downtime_seconds for part in incident.affected):
+        yield Fact(label, _downtime(situation))
+    elif description.spends_budget and incident.evidence.budget_burned and not has_checks:
+        yield Fact(label, f"{budget_percent(incident.evidence.budget_burned)} of the 30-day error budget")
+
+
+def _downtime(situation: Situation) -> str:
+    """Compare downtime with the objective's allowance, for the service that has lost most of its own."""
+    incident = situation.incident
+
+    def allowed(part: AffectedService) -> float:
+        service = situation.inventory.services.get(part.service)
+        return (1.0 - service.objective) * BUDGET_SECONDS if service else 0.0
+
+    worst = max(incident.affected, key=lambda part: (part.downtime_seconds or 0.0) / (allowed(part) or BUDGET_SECONDS))
+    seconds = min(worst.downtime_seconds or 0.0, situation.at - (worst.since or 0.0))  # its start is rounded
+    text = f"down {duration(seconds) if seconds >= 1 else 'under 1 s'}"
+    if any("maintenance" in entry.reason for entry in incident.timeline):  # which may be excluded from the budget
+        text += ", including any planned work"
+    elif allowed(worst):
+        text += f"; 30 days allow {duration(allowed(worst))}"
+    return f"{situation.names([worst.service])} {text}" if len(incident.affected) > 1 else text
