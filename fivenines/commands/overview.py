@@ -1,7 +1,7 @@
 """Render the default screen of ``fivenines status`` from the response of ``GET /v1/services`` (pure).
 
 The screen has a summary line, warnings about the monitoring itself, the open incidents, and one line per service with
-its availability and remaining error budget. It has at most 23 lines, so that it fits a standard terminal.
+its uptime and remaining budget. It has at most 23 lines, so that it fits a standard terminal.
 """
 
 import textwrap
@@ -13,9 +13,10 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from dashboards.console import jobs, locations, wording
-from dashboards.console.overview import page_countdown, page_rule, period
+from dashboards.console.overview import page_countdown, page_rule
 from dashboards.console.payloads.services import Service
 from fivenines.commands.location_table import location_lines
+from fivenines.commands.service_table import STATES, service_lines
 from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
 from fivenines_core.model.formatting import duration, local_time
 from fivenines_core.wire.by_location import ByLocation
@@ -30,13 +31,6 @@ MAX_BLIPS = 5
 MAX_LOCATIONS = 4
 MIN_SERVICES = 5
 """The locations are left out of a screen that would have less room than this for services."""
-_STATES = {
-    "failing": ("✖", "bold red"),
-    "degraded": ("!", "yellow"),
-    "unknown": ("?", "bold yellow"),
-    "maintenance": ("◆", "blue"),
-    "ok": ("●", "green"),
-}
 
 
 def render_overview(
@@ -55,17 +49,15 @@ def render_overview(
         _line(text, "yellow") for text in (*_fleet_warnings(fleet), *_monitoring_warnings(overview["monitoring"]))
     ]
     head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS], *_incident_lines(overview)]
-    head += _pending_lines(overview["services"])[:MAX_PENDING]
+    head += _pending_lines(overview["services"], overview["at"])[:MAX_PENDING]
     head += [_line("")] if alone else []
-    room, by_location = ROWS - len(head) - 2, render_locations(figures, MAX_LOCATIONS)
+    room, by_location = ROWS - len(head) - 3, render_locations(figures, MAX_LOCATIONS)
     if room - len(by_location) < min(MIN_SERVICES, overview["total"]):
         by_location = []
     rows = overview["services"][: room - len(by_location)]
-    name_width = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
     more = f"{overview['total'] - len(rows):,} more services. " if overview["total"] > len(rows) else ""
     foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
-    lines = [_service_line(row, overview["at"], name_width) for row in rows]
-    return Group(*head, _heading(name_width, rows), *lines, *by_location, *foot)
+    return Group(*head, *_table(rows, overview, width), *by_location, *foot)
 
 
 def render_locations(figures: ByLocation | None, limit: int | None = None) -> list[Text]:
@@ -79,14 +71,14 @@ def _fleet_warnings(fleet: Fleet | None) -> list[str]:
     return [f"{_plain(sentence)}: see fivenines locations" for sentence in sentences]
 
 
-def render_service_detail(row: dict[str, Any], figures: ByLocation | None = None) -> RenderableType:
+def render_service_detail(row: dict[str, Any], figures: ByLocation | None = None, width: int = 80) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
-    name_width = max(7, len(row["name"]))
     incidents = _incident_lines(row | {"incidents_open": len(row["incidents"])})
     tables = [] if row.get("job_only") else [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
-    head = [_heading(name_width, [row]), _service_line(row, row["at"], name_width), *_pending_lines([row])]
     return Group(
-        *head,
+        *_table([row], row, width),
+        *_uptime_lines(row),
+        *_pending_lines([row], row["at"]),
         *incidents,
         *_detail_lines(_parse(row), row.get("time_zone", "UTC")),
         *render_locations(figures),
@@ -104,13 +96,15 @@ def _plain(text: str) -> str:
     return text.replace(wording.THIN, " ")
 
 
-def _pending_lines(rows: list[dict[str, Any]]) -> list[Text]:
-    """Return a line for each service that is down and has not paged yet, or that is no longer probed."""
+def _pending_lines(rows: list[dict[str, Any]], at: float) -> list[Text]:
+    """Return a line for each service that is down and has not paged yet, is no longer probed, or has just recovered."""
     countdowns = ((row["name"], page_countdown(_parse(row))) for row in rows if not row.get("is_unprobed"))
     lines = [f"{'DOWN':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
     if unprobed := [row["name"] for row in rows if row.get("is_unprobed")]:
         lines.insert(0, f"{'STALE':<7}Nobody probes {locations.few(unprobed)} now; the state is the last one seen")
-    return [_line(text, "yellow") for text in lines]
+    back = (row for row in rows if row.get("recovered_at"))
+    lines += [f"{'BACK':<7}{row['name']}: {wording.recovered(row['recovered_at'], at)}" for row in back]
+    return [_line(_plain(text), "yellow") for text in lines]
 
 
 def _detail_lines(service: Service, time_zone: str) -> Iterator[Text]:
@@ -140,14 +134,22 @@ def _detail_lines(service: Service, time_zone: str) -> Iterator[Text]:
         yield _line(f"{'':<7}All of them: fivenines incidents --blips --service {service.name}", "dim")
 
 
-def _heading(name_width: int, rows: list[dict[str, Any]]) -> Text:
-    """Render the column headings. Availability is headed "since 26 Dec" until one of ``rows`` has 30 days."""
-    if rows and all(row.get("job_only") for row in rows):
-        return _line(f"  {'service':<{name_width}} {'state':<15} pings", "dim")
-    measured = [_parse(row) for row in rows if row["availability"] is not None]
-    oldest = min(measured, key=lambda service: service.watched_since or 0.0, default=None)
-    span = period(oldest).removeprefix("in ") if oldest else "30 days"
-    return _line(_columns(f"  {'service':<{name_width}}", "state", span, "objective", "budget left"), "dim")
+def _table(rows: list[dict[str, Any]], response: dict[str, Any], width: int) -> list[Text]:
+    lines = service_lines([_parse(row) for row in rows], response["at"], width, response.get("time_zone", "UTC"))
+    return [_line(_plain(text), style) for text, style in lines]
+
+
+def _uptime_lines(row: dict[str, Any]) -> Iterator[Text]:
+    """Yield the verdict with the allowance, and the downtime that planned work took out."""
+    if row.get("uptime") is None:
+        return
+    verdict = row["uptime_verdict"].replace(
+        "not_enough_watched", f"watched for only {duration(row['watched_seconds'])}"
+    )
+    allowed = duration(row["downtime_allowed_seconds"])
+    yield _line(f"Objective: {row['objective'] * 100:.10g} % allows {allowed} down; {verdict}.")
+    if row["planned_downtime_seconds"]:
+        yield _line(f"Not counted: {duration(row['planned_downtime_seconds'])} down during planned work.")
 
 
 def _line(text: str, style: str = "") -> Text:
@@ -162,7 +164,7 @@ def _summary_line(overview: dict[str, Any], *, monitoring_ok: bool) -> Text:
         "All healthy: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
     )
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
-    sign, style = _STATES[worst]
+    sign, style = STATES[worst]
     at = local_time(overview["at"], overview.get("time_zone", "UTC"))
     return _line(f"{sign} {prefix}{states} · {overview['region']}, {at}", style)
 
@@ -202,38 +204,3 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
     yield from (f"{text}: {', '.join(names)}" for text, names in names_by_warning.items() if names)
     if health["services_not_followed"]:
         yield f"The alarm engine is full: it does not evaluate {health['services_not_followed']:,} services"
-
-
-def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
-    """Render one service; a long name is shortened in the middle, because names often differ at their ends."""
-    service = _parse(row)
-    (sign, style), name, remaining = _STATES[service.state], service.name, service.budget_left
-    name = name if len(name) <= name_width else f"{name[: name_width // 2]}…{name[name_width // 2 + 1 - name_width :]}"
-    state = row["state"] + ("" if row["since"] is None else f" {_rough_duration(at - row['since'])}")
-    if service.job and service.job_only:
-        state = service.job.state if service.state in ("ok", "unknown") and jobs.condition(service.job) else state
-        pings = f"{jobs.last_ping(service.job, at)}, next {jobs.next_ping(service.job, at)}"
-        return _line(f"{sign} {name:<{name_width}} {state:<15} {_plain(pings)}", style)
-    budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
-    if service.budget_ends_at and service.state != "ok":  # the forecast extends the last hour, even past a recovery
-        budget += f", for {_rough_duration(service.budget_ends_at - at)}"
-    text = _columns(
-        f"{sign} {name:<{name_width}}",
-        state,
-        format_percent(row["availability"]),
-        f"{row['objective'] * 100:.10g} %",
-        budget,
-    )
-    return _line(text, style)
-
-
-def _columns(name: str, state: str, availability: str, objective: str, budget: str) -> str:
-    return f"{name} {state}{availability:>{max(len(availability) + 1, 28 - len(state))}}  {objective:>9}  {budget}"
-
-
-def _rough_duration(seconds: float) -> str:
-    """Format a duration in its largest unit, for a narrow column."""
-    for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
-        if seconds >= size:
-            return f"{seconds // size:.0f} {unit}"
-    return f"{max(0, int(seconds))} s"

@@ -88,7 +88,7 @@ def render_screen(
     """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
-        return render_service_detail(row, _by_location(client, service)), bool(row["incidents"])
+        return render_service_detail(row, _by_location(client, service), width), bool(row["incidents"])
     if not detail:
         with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
             overview = client.services()

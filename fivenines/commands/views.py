@@ -130,7 +130,7 @@ def _checks_table(probed: list[dict[str, Any]]) -> Table:
     """Render one row per check and one column per location, or with many locations a list of them that wraps."""
     cells = {(cell["endpoint"], cell["zone"]): cell for cell in probed}
     zones = sorted({zone for _, zone in cells})
-    table = _new_table("Checks, last 60 s: median ms or availability")
+    table = _new_table("Checks, last 60 s: median ms, or probes that succeeded")
     table.add_column("check")
     names = sorted({name for name, _ in cells})
     if len(zones) > LOCATION_COLUMNS_MAX:
@@ -226,13 +226,15 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
 
 
 def _describe_times(incident: dict[str, Any]) -> str:
-    """Say when an incident began, and for a closed one how long it lasted and what it cost."""
+    """Say when an incident began, and for a closed one how long it lasted and what it cost a store."""
     began = format_timestamp(incident.get("first_failure_at", incident["opened_at"]), incident.get("time_zone", "UTC"))
     if incident["state"] == "open":
-        return f"open since {began}"
+        ends = [part.get("recovered_at") for part in incident.get("affected", ()) if part["state"] != "recovered"]
+        return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
     seconds, cost = incident.get("duration_seconds"), incident.get("evidence", {}).get("budget_burned")
     lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"
-    return f"{began}, {lasted}" + (f", {budget_percent(cost)} of budget" if cost else "")
+    is_of_store = "check" not in incident.get("blast_radius", {}).get("operations", ())
+    return f"{began}, {lasted}" + (f", {budget_percent(cost)} of budget" if cost and is_of_store else "")
 
 
 def breakdown_table(service: dict[str, Any]) -> Table:
@@ -240,8 +242,9 @@ def breakdown_table(service: dict[str, Any]) -> Table:
 
     The parts with the most failures in the last five minutes come first.
     """
+    counted = "Requests" if service.get("source") == "counters" else "Probes"
     table, key_labels = (
-        _new_table("Rolling availability"),
+        _new_table(f"{counted} that succeeded" if service.get("has_uptime") else "Rolling availability"),
         {"endpoint": "check" if service["kind"] == "service" else "endpoint"},
     )
     table.add_column("part", overflow="fold")
@@ -320,7 +323,8 @@ def mute_text(mute: dict[str, Any]) -> str:
     only = f" {'+'.join(mute['operations'])}" if mute["operations"] else ""
     upto = "" if mute["severity"] == "page" else f" up to {mute['severity']}"
     state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
+    excluded = " (excluded)" if mute.get("exclude") or mute.get("exclusion") else ""
     window = mute.get("next") or mute
     ends_at = mute.get("expired_at") or window["ends_at"]
     comment = f": {escape_for_terminal(mute['comment'])}" if mute["comment"] else ""
-    return f"{mute['id']}{state}  {format_scope(mute['scope'])}{only}{upto}  {format_recurrence(mute)}{format_timestamp(window['starts_at'])} – {format_timestamp(ends_at)}  {mute['author']}{comment}"
+    return f"{mute['id']}{state}  {format_scope(mute['scope'])}{only}{upto}  {format_recurrence(mute)}{format_timestamp(window['starts_at'])} – {format_timestamp(ends_at)}{excluded}  {mute['author']}{comment}"

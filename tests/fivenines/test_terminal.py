@@ -3,6 +3,7 @@
 import asyncio
 import io
 import sys
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 import pytest
@@ -34,8 +35,9 @@ async def test_the_status_of_many_services_fits_24_rows_by_80_columns_worst_firs
         ]
     lines = screen.stdout.splitlines()
     assert (screen.exit_code, len(lines), max(map(len, lines)) <= 80) == (1, 23, True)
-    rows = lines[lines.index("") + 2 : -1]
-    assert [row.split()[1:3] for row in rows[:2]] == [["shop", "failing"], ["a-long-nam…g-name-00", "unknown"]]
+    rows = lines[lines.index("") + 2 : -2]
+    assert rows[0].split()[1:3] == ["shop", "failing"]
+    assert fnmatchcase(rows[1], "? a-long-nam*…*g-name-00  unknown *")  # the name takes the room that the figures leave
     assert lines[-1].startswith(f"{43 - len(rows)} more services")
     assert ("check shop-orders" in shop.stdout, "carts" in shop.stdout, "carts-list" in detail.stdout) == (
         True,
