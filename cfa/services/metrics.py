@@ -1,15 +1,21 @@
-"""Export each service's state, availability and error budget as Prometheus metrics (pure)."""
+"""Export each service's state, uptime and budgets as Prometheus metrics (pure)."""
 
 from collections.abc import Iterator, Mapping
+from typing import Any
 
 from prometheus_client.core import Metric
 
-from cfa.services.board import STATES, ServiceBoard, windows_view
+from cfa.services.board import ServiceBoard
+from cfa.services.states import STATES
+from cfa.services.window_counts import windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
 
 _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),
     "objective": ("cfa_service_objective_ratio", "The availability objective"),
+    "downtime_seconds": ("cfa_service_downtime_seconds", "Downtime of the last 30 days, without planned work"),
+    "downtime_allowed_seconds": ("cfa_service_downtime_allowed_seconds", "Downtime allowed in 30 days"),
+    "downtime_budget_remaining": ("cfa_service_downtime_budget_remaining_ratio", "Fraction left of allowed downtime"),
     "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Fraction left of the budget earned in 30 days"),
     "budget_failures": ("cfa_service_full_budget_failures", "Failed probes that the objective allows in 30 days"),
     "full_budget_remaining": ("cfa_service_full_budget_remaining_ratio", "Fraction of the 30-day error budget left"),
@@ -18,6 +24,7 @@ _FIELDS = {
     "burn_rate": ("cfa_service_burn_rate", "Failure ratio of the last hour divided by the allowed ratio"),
     "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected end of the earned budget, Unix time"),
 }
+_VERDICTS = {"met": 0, None: 1, "not_enough_watched": 1, "missed": 2}
 _JOB_FIELDS = {
     "last_ping_at": ("cfa_job_last_ping_timestamp_seconds", "Unix time of the job's latest ping of any kind"),
     "last_success_at": ("cfa_job_last_success_timestamp_seconds", "Unix time of the job's latest successful run"),
@@ -33,12 +40,23 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
         yield from _families(board, numbers, blips)
 
 
+def _uptime_families(board: ServiceBoard, rows: Mapping[int, dict[str, Any]]) -> Iterator[Metric]:
+    ratios = {(row["name"], "30d"): row["uptime"] for row in rows.values()}
+    ratios |= {(row["name"], "1d"): board.uptime(number, 86_400).uptime for number, row in rows.items()}
+    yield gauge("cfa_service_uptime_ratio", "1 - downtime / watched time in the window", ratios, "service", "window")
+    verdicts = {row["name"]: _VERDICTS[row["uptime_verdict"]] for row in rows.values()}
+    yield gauge("cfa_service_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", verdicts, "service")
+    estimated = {row["name"]: 1 for row in rows.values() if row["uptime_estimated"]}
+    yield gauge("cfa_service_uptime_estimated", "Present if a part of the 30 days is estimated", estimated, "service")
+
+
 def _families(board: ServiceBoard, numbers: list[int], blips: Mapping[str, int]) -> Iterator[Metric]:
     rows = {board.names[number]: board.row(number) for number in numbers}
     states = {name: STATES.index(row["state"]) for name, row in rows.items()}
     yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
     for field, (metric, text) in _FIELDS.items():
         yield gauge(metric, text, {name: row[field] for name, row in rows.items()}, "service")
+    yield from _uptime_families(board, {n: rows[board.names[n]] for n in numbers if board.has_uptime[n]})
     jobs = {name: row["job"] for name, row in rows.items() if row["job"]}
     for field, (metric, text) in _JOB_FIELDS.items():
         yield gauge(metric, text, {name: job[field] for name, job in jobs.items()}, "service")

@@ -14,7 +14,7 @@ from grafana_foundation_sdk.models.prometheus import PromQueryFormat, QueryEdito
 
 from dashboards.boards import queries as q
 
-Unit = Literal["none", "short", "percentunit", "s", "reqps", "suffix:×", "dateTimeFromNow"]
+Unit = Literal["none", "short", "percentunit", "s", "reqps", "suffix:×", "dateTimeFromNow", "dthms"]
 Panel = stat.Panel | timeseries.Panel | table.Panel | statetimeline.Panel
 _PanelT = TypeVar("_PanelT", stat.Panel, timeseries.Panel, table.Panel, statetimeline.Panel)
 
@@ -72,6 +72,7 @@ class Scale:
 COUNT = Scale("none", 0)
 RATE = Scale("reqps")
 SECONDS = Scale("s")
+DOWNTIME = Scale("dthms", words={q.NONE: "–"})
 MOMENT = Scale("dateTimeFromNow")
 AVAILABILITY = Scale("percentunit", 4)
 FAILURE_RATIO = Scale("percentunit", 4, round_up=True)

@@ -5,28 +5,34 @@ from grafana_foundation_sdk.models.common import GraphDrawStyle, VisibilityMode
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.services import service_stats
+from dashboards.boards.services import recent_successes, service_stats
 
 _STATS = service_stats(q.SERVICE)
 _DESCRIPTIONS = {
     "State": "The state that the console shows.",
     "Since": "When this state began.",
-    "Last 30 days": "good / (good + bad), rounded down.",
-    "Objective": "The promised availability.",
-    "Budget left": "The part of the error budget of 30 days that is left.",
-    "Budget gone": "When the budget is spent if failures go on as in the last hour.",
+    "Uptime": "1 − downtime ÷ watched time over 30 days, rounded down. For a store, the requests that succeeded.",
+    "Objective": "The promised uptime.",
+    "Based on": "Time without a record of outages is estimated from probe counts. A store is measured in requests.",
+    "Downtime": "The outages of the last 30 days, without planned work.",
+    "Allowed": "The downtime that the objective allows in 30 days.",
+    "Budget left": "The part of the budget of 30 days that is left.",
 }
+_TILES = [p.single_stat(title, description, *_STATS[title]) for title, description in _DESCRIPTIONS.items()]
 _ATTEMPTS, _DURATIONS = "canary_probe_attempts_total", "canary_probe_duration_seconds"
-_DAY = q.select("cfa_service_availability_ratio", q.SERVICE, 'window="1d"')
+_DAY = 'window="1d"'
+_DAY_UPTIME, _DAY_REQUESTS = (
+    f"min(last_over_time({q.select(metric, q.SERVICE, _DAY)}[1d] offset -1d))"
+    for metric in ("cfa_service_uptime_ratio", "cfa_service_availability_ratio")
+)
+_IN_TIME = f"min(last_over_time({q.select('cfa_service_uptime_verdict', q.SERVICE)}[2d] @ end()))"
 
 BOARD = board(
     "service", "Service", "One service against its objective, and where it fails.",
-    [p.single_stat(title, description, *_STATS[title]) for title, description in _DESCRIPTIONS.items()],
+    _TILES[:4],
+    _TILES[4:],
     [
-        p.graph(
-            "Availability", "Rolling five minutes.",
-            p.AVAILABILITY, {"availability": _STATS["Last 5 minutes"][1], "objective": _STATS["Objective"][1]},
-        ),
+        p.graph("Probes that succeeded", "Rolling five minutes.", p.AVAILABILITY, {"success": recent_successes(q.SERVICE)}),
         p.graph(
             "Latency", "Good answers to canaries, estimated from histogram buckets.",
             p.SECONDS, {"p50": q.service_latency(_DURATIONS, 0.5), "p99": q.service_latency(_DURATIONS, 0.99)},
@@ -35,7 +41,7 @@ BOARD = board(
     "Where it fails",
     [
         p.graph(
-            "Availability by check or endpoint", "If one line falls, look at that route, name or certificate.",
+            "Successes by check or endpoint", "If one line falls, look at that route, name or certificate.",
             p.AVAILABILITY, {"{{endpoint}}": q.service_availability(_ATTEMPTS, by="endpoint")},
         ),
         p.graph(
@@ -46,7 +52,7 @@ BOARD = board(
     "By location",
     [
         p.graph(
-            "Availability by location", "If one line falls, look at the network from there. A location without probes has no line.",
+            "Successes by location", "If one line falls, look at the network from there. A location without probes has no line.",
             p.AVAILABILITY, {"{{zone}}": q.service_availability(_ATTEMPTS, by="zone")},
         ),
         *(
@@ -66,13 +72,21 @@ BOARD = board(
     ],
     [
         p.graph(
-            "Burn rate", "At 1 the budget lasts exactly 30 days. At 14.4 an hour costs 2 % of it.",
-            p.BURN, {"1h": f"max({q.engine('cfa_service_burn_rate', q.SERVICE)})"},
+            "Uptime over time", "Rolling 24 hours and 30 days. Below the objective, the budget is spent too fast.",
+            p.AVAILABILITY, {"24 hours": _STATS["Last 24 hours"][1], "30 days": _STATS["Uptime"][1], "objective": _STATS["Objective"][1]},
         ),
         p.graph(
-            "Failed share by day", "As far back as Prometheus keeps data. Today's bar covers 24 hours. A day without a dot is unknown.",
-            p.FAILURE_RATIO, {"failed": f"1 - min(last_over_time({_DAY}[1d] offset -1d))"},
+            "Failed share by day", "The share of time that was down, or of a store's requests that failed. Today's bar covers 24 hours. A day without a dot is unknown.",
+            p.FAILURE_RATIO, {"failed": f"1 - ({_DAY_UPTIME} or ({_DAY_REQUESTS} unless {_IN_TIME}))"},
         ).time_from("90d").interval("1d").draw_style(GraphDrawStyle.BARS).bar_max_width(4).fill_opacity(100).show_points(VisibilityMode.ALWAYS),
+    ],
+    "A store's budget",
+    [
+        p.graph(
+            "Burn rate", "At 1 the budget lasts exactly 30 days. At 14.4 an hour costs 2 % of it.",
+            p.BURN, {"1h": f"max({q.engine('cfa_service_burn_rate', q.SERVICE)}) unless {_IN_TIME}"},
+        ).no_value("Only for a store"),
+        p.single_stat("Budget gone", "When the budget is spent if failures go on as in the last hour.", *_STATS["Budget gone"]).height(7),
     ],
     variable="service",
 )  # fmt: skip

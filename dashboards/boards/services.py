@@ -4,6 +4,8 @@ from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
 
+_NO_FORECAST = -2
+
 
 def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     """Return the scale and query of each main service statistic, by heading. Across regions the worst value is used."""
@@ -11,20 +13,43 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     def worst(metric: str, *more: str, end: str = "min") -> str:
         return f"{end} by (service) ({q.engine(metric, *matchers, *more)})"
 
-    budget = worst("cfa_service_full_budget_remaining_ratio")
+    in_time = worst("cfa_service_uptime_verdict")
+
+    def or_store(figure: str, of_store: str) -> str:
+        """Fall back for services that have no uptime, but not for one whose uptime is unknown."""
+        return f"({figure} or ({of_store} unless {in_time}))"
+
+    def uptime(window: str) -> str:
+        return or_store(
+            *(worst(f"cfa_service_{name}_ratio", f'window="{window}"') for name in ("uptime", "availability"))
+        )
+
+    budget, none = worst("cfa_service_full_budget_remaining_ratio"), f"0 * {worst('cfa_service_state')} + {q.NONE}"
+    gone_at = f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)"
     return {
         "State": (p.STATE, q.service_state(*matchers)),
         "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', end='max')}"),
-        "Last 5 minutes": (p.AVAILABILITY, q.if_observed(worst("cfa_service_availability_ratio", 'window="5m"'), on="service")),
-        "Last 30 days": (p.AVAILABILITY, worst("cfa_service_availability_ratio", 'window="30d"')),
+        "Uptime": (p.AVAILABILITY, uptime("30d")),
         "Objective": (p.AVAILABILITY, worst("cfa_service_objective_ratio", end="max")),
-        "Budget left": (p.BUDGET, q.budget_left(budget)),
+        "Downtime": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_seconds', end='max')})", none)),
+        "Allowed": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_allowed_seconds')})", none)),
+        "Budget left": (p.BUDGET, q.budget_left(or_store(worst("cfa_service_downtime_budget_remaining_ratio"), budget))),
+        "Last 24 hours": (p.AVAILABILITY, q.if_observed(uptime("1d"), on="service")),
         "Budget gone": (
-            p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate"}),
-            f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)",
+            p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate", _NO_FORECAST: "–"}),
+            f"0 * {in_time} + {_NO_FORECAST} or {gone_at}",
         ),
-        "Requests": (p.Scale("short"), f"sum by (service) ({q.engine('cfa_service_attempts', *matchers)})"),
+        "Based on": (
+            p.Scale(words={0: "time", 1: "estimated time", q.NONE: "requests"}),
+            f"{worst('cfa_service_uptime_estimated')} or 0 * {in_time} or 0 * {budget} + {q.NONE}",
+        ),
     }  # fmt: skip
+
+
+def recent_successes(*matchers: str) -> str:
+    """Return the share of each service's probes, or else requests, that succeeded in the last five minutes."""
+    ratio = q.engine("cfa_service_availability_ratio", *matchers, 'window="5m"')
+    return q.if_observed(f"min by (service) ({ratio})", on="service")
 
 
 def _state_count_panel(state: int, description: str) -> p.Panel:
@@ -33,27 +58,26 @@ def _state_count_panel(state: int, description: str) -> p.Panel:
 
 
 _WORST = f"topk(10, max by (service) (max_over_time({q.select('cfa_service_state')}[$__range] @ end())))"
-_AVAILABILITY = service_stats()["Last 5 minutes"][1]
 _DURATIONS = q.service_rate("canary_probe_duration_seconds_bucket", by="le, service", services=_WORST)
 
 BOARD = board(
     "services", "Services", "What is broken, since when and how badly.",
     [
-        _state_count_panel(q.FAILING, "Services with an open page."),
+        _state_count_panel(q.FAILING, "Services that have paged and still fail."),
         _state_count_panel(q.DEGRADED, "Services that are slow, have a ticket, or have just begun to fail."),
         _state_count_panel(q.UNKNOWN, "Services without recent results. Look at Canary fleet."),
         _state_count_panel(q.OK, "Services with recent results and no incident."),
     ],
     [
         p.value_table(
-            "Services, worst first", "Budget and requests cover 30 days. The forecast uses the last hour's rate. Click a name for details.",
+            "Services, worst first", "The last 30 days. A store is measured in requests, and has a forecast. Click a name for details.",
             ("service",), service_stats(), ("-State", "Budget left", "Service"),
         ).height(8),
     ],
     [
         p.graph(
-            "Availability", "Rolling five minutes, for the ten services with the worst state in this time range.",
-            p.AVAILABILITY, {"{{service}}": f"{_AVAILABILITY} and on (service) {_WORST}"},
+            "Probes that succeeded", "Rolling five minutes, for the ten services with the worst state in this time range.",
+            p.AVAILABILITY, {"{{service}}": f"{recent_successes()} and on (service) {_WORST}"},
         ),
         p.graph(
             "Latency, p99", "Good answers to canaries, for the same ten services.",

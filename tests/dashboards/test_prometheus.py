@@ -12,8 +12,8 @@ from tests.dashboards.peers import prometheus
 pytestmark = pytest.mark.peer("prometheus")
 NOW = 1_700_003_000
 TIMES = range(NOW - 300, NOW + 1, 5)
-SERVICES = {"a.b": (0.9999996, 0.996), "a-b": (0.9993, -0.001), "a": (1, 1), "store": (0.5, -40)}
-"""Availability and budget."""
+SERVICES = {"a.b": (0.9999996, 0.996), "a-b": (0.9993, -0.001), "a": (None, None), "store": (None, None)}
+"""Uptime and its budget. Those of ``a`` are unknown, and the store has none."""
 
 
 def samples() -> dict[str, dict[int, float]]:
@@ -24,8 +24,14 @@ def samples() -> dict[str, dict[int, float]]:
         for name, (availability, budget) in SERVICES.items():
             labels = f'{engine},service="{name}"'
             gauges[f"cfa_service_state{{{labels}}}"] = q.OK if active else q.UNKNOWN
-            gauges[f'cfa_service_availability_ratio{{{labels},window="30d"}}'] = availability
-            gauges[f"cfa_service_full_budget_remaining_ratio{{{labels}}}"] = budget
+            gauges[f'cfa_service_availability_ratio{{{labels},window="30d"}}'] = 0.5
+            gauges[f"cfa_service_full_budget_remaining_ratio{{{labels}}}"] = -40
+            if name != "store":
+                gauges[f"cfa_service_uptime_verdict{{{labels}}}"] = 1
+            if availability:
+                gauges[f'cfa_service_uptime_ratio{{{labels},window="30d"}}'] = availability
+                gauges[f"cfa_service_downtime_budget_remaining_ratio{{{labels}}}"] = budget
+                gauges[f"cfa_service_downtime_seconds{{{labels}}}"] = (1 - availability) * 30 * 86_400
         for location, state in (("az1", 0), ("az2", 3)):
             gauges[f'cfa_location_state{{{engine},location="{location}"}}'] = state if active else 1
         for zone, result, count in (("az1", "good", 4), ("az2", "good", 3), ("az2", "bad", 1), ("az3", "good", 0)):
@@ -83,13 +89,21 @@ def test_nothing_is_green_without_data_or_with_old_data(url: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("service", "availability", "budget"), [("a.b", 0.999999, 0.99), ("a-b", 0.9993, -1), ("a", 1, 1)]
+    ("service", "availability", "budget"), [("a.b", 0.999999, 0.99), ("a-b", 0.9993, -1), ("store", 0.5, -1)]
 )
 def test_figures_are_rounded_down(url: str, service: str, availability: float, budget: float) -> None:
     """99.99996 % is not 100 %, an exact figure stays, and a budget just below zero is overspent."""
     reader = Reader(url, NOW, service)
-    assert reader.shown("service", "Last 30 days") == [availability]
+    assert reader.shown("service", "Uptime") == [availability]
     assert reader.shown("service", "Budget left") == [budget]
+
+
+def test_probes_do_not_stand_in_for_an_unknown_uptime(url: str) -> None:
+    for title in ("Uptime", "Downtime", "Budget left"):
+        assert Reader(url, NOW, "a").shown("service", title) == []
+    assert Reader(url, NOW, "a-b").shown("service", "Downtime") == [1814]
+    for title in ("Downtime", "Allowed", "Based on"):
+        assert Reader(url, NOW, "store").shown("service", title) == [q.NONE]
 
 
 @pytest.mark.parametrize(

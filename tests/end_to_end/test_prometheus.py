@@ -34,6 +34,7 @@ MAY_BE_ABSENT = {
     "server_request_duration_seconds_bucket",
     "store_refused_total",
 }
+OF_SERVICES = ("cfa_location_", "cfa_service_uptime_", "cfa_service_downtime_")
 ACROSS_REGIONS = "canary-fleet: Freshness across regions"
 OF_LOCATIONS = {
     f"canary-fleet: Locations{rest}"
@@ -71,7 +72,7 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
             await until(url, lambda now: now.shown("store", "Versions running"), [2])
             await until(url, lambda now: max(now.shown("three-vantages", "Servers"), default=1) < 1, True)
             named = set(re.findall(r"(\w+)\{region", json.dumps(BOARDS))) - MAY_BE_ABSENT - {"canary_freshness_seconds"}
-            named = {name for name in named if not name.startswith("cfa_location_")}
+            named = {name for name in named if not name.startswith(OF_SERVICES)}
             await until(url, lambda now: named - set(now.get("label/__name__/values")), set())
         finally:
             stack.command("fault", "clear")
@@ -111,6 +112,10 @@ async def test_nothing_is_green_while_the_engine_hears_no_canary(tmp_path: Path)
             canary = run("canary", "run", "--zone", "local")
             await until(url, lambda now: {"service: State", "0 pages", "100 %"} <= verdicts(now)[1], True, "shop")
             await until(url, lambda now: OF_LOCATIONS & set(now.without_data(now.at)), set(), "shop")
+            figures = ("Uptime", "Downtime", "Allowed", "Budget left", "Based on")
+            await until(
+                url, lambda now: [now.shown("service", f) for f in figures], [[1], [0], [259], [1], [0]], "shop"
+            )
             canary.kill()
             await until(url, verdicts, ([q.UNKNOWN], set()), "shop")
             await until(url, lambda now: now.shown("alarms", "Active engines"), [1])
