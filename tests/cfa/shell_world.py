@@ -202,6 +202,10 @@ class FakeCollector:
         rows = [row for row in self.intervals if start <= row.start < end]
         return web.Response(body=sum_rows(request.query["kind"], rows).encode())
 
+    async def exclusions(self, _: web.Request) -> web.Response:
+        """``GET /v1/exclusions``."""
+        return web.json_response([])
+
     async def holes(self, request: web.Request) -> web.Response:
         """``GET /v1/unobserved``."""
         start, end = float(request.query["start"]), float(request.query["end"])
@@ -213,6 +217,7 @@ class FakeCollector:
         app.router.add_get("/v1/feed", self.feed)
         app.router.add_get("/v1/totals", self.totals)
         app.router.add_get("/v1/unobserved", self.holes)
+        app.router.add_get("/v1/exclusions", self.exclusions)
         return app
 
 

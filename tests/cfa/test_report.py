@@ -315,7 +315,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
             paths = write_report(await fetch_report(api, "2026-W46"), ("csv", "html", "json"), tmp_path / "out")
             with pytest.raises(ValueError, match="2026-W47"):
                 await fetch_report(api, "46")
-    assert len(paths) == 13
+    assert len(paths) == 15
     report = msgspec.json.decode((tmp_path / "out" / "fivenines-2026-W46.json").read_bytes(), type=Report)
     assert (figure(report, "canary", "sla").n, figure(report, "server", "sla").n) == (100, 5)
     assert report.coverage[0].unobserved == 3

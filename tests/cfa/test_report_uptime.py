@@ -21,8 +21,10 @@ from cfa.reports.layout import one_line_summary
 from cfa.reports.model import JobRuns, Report, ReportedIncident
 from cfa.reports.page import render, render_mail_body
 from cfa.reports.period import Period
+from cfa.services.book import UptimeRecord
 from cfa.statistics.spans import Stretch
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
+from tests.cfa.checks import story
 from tests.cfa.sample_company import INCIDENTS, UPDATE, company_report
 from tests.cfa.sample_report import WEEK, at, outage, record_of, rows
 from tests.dashboards.peers import program
@@ -108,6 +110,7 @@ async def test_no_format_of_a_public_report_holds_anything_private(tmp_path):
             assert all(said in text for said in ("Acme", UPDATE, "down 17 min 10 s")), name
 
 
+@pytest.mark.slow
 async def test_a_teams_report_has_only_its_services(tmp_path):
     report = await company_report(tmp_path, Audience(services=("shop",)))
     assert {row.service for row in (*report.uptime, *report.outages, *report.weeks)} == {"shop"}
@@ -131,8 +134,11 @@ def test_the_rows_shown_add_up_although_they_are_rounded_and_cut_off(seed):
 
 def test_the_table_of_outages_adds_up_with_returns_folded_incidents_and_estimates(tmp_path):
     page = outage(at(3, 9), 600, 600, "", service="shop")
-    again = replace(page.affected[0], earlier=((at(3, 9), at(3, 9, 2)),), down_since=at(3, 9, 7))
-    page, folded = replace(page, affected=(again,)), replace(page, id="folded", folded_into=page.id)
+    again = replace(page.affected[0], earlier=((at(3, 9), at(3, 9, 2)),), since=at(3, 9, 7))
+    page, folded = (
+        replace(page, affected=(again, replace(again, service="wiki"))),
+        replace(page, id="folded", folded_into=page.id),
+    )
     stretches = (Stretch(at(3, 9), at(3, 9, 2)), Stretch(at(3, 9, 7), at(3, 9, 10)))
     recorded = [down(at(3, 9), 0, stretches=stretches, incident=folded.id), down(at(4, 9), 7, incident="lost")]
     record = record_of(["shop"], (), [(at(2, 0), WEEK.end)]).with_outages(recorded)
@@ -155,6 +161,25 @@ def test_a_month_has_its_true_length_and_its_own_part_of_outages_at_midnight(mon
     assert (shop.downtime_seconds, shop.uptime) == (50, 1 - 50 / (hours * 3600))
     assert shop.downtime_allowed_seconds == pytest.approx(hours * 3.6)
     assert re.search(r" 202\d: 2 of 2 (?s:.*)01 \w+ 00:00   30 s.*\n.* 23:59   20 s", mail(report))
+
+
+@pytest.mark.slow
+def test_each_service_of_a_group_has_the_downtime_that_the_detector_recorded():
+    run = story.Story({"db": {"title": "<b>Läden"}, "shop": {"needs": ["db"]}})
+    run.run(30)
+    run.run(170, story.down("db"))
+    run.run(30, story.down("db", "shop"))
+    run.run(120)
+    terms, record = ReportTerms.of(run.config.cfa), UptimeRecord.of(run.evaluator, 0)
+    (incident,) = (ReportedIncident.of(one, terms.inventory) for one in run.evaluator.incidents())
+    week = Period.week_of(incident.began_at)
+    report = build_report(terms, week, (), (), [incident], now=week.end, record=record)
+    assert [(one.service, round(one.duration_seconds or 0), one.downtime_seconds) for one in report.outages] == [
+        ("db", 200, 200), ("shop", 30, 30),
+    ]  # fmt: skip
+    text, html = render_mail_body(report, "")
+    assert "30 s   <b>Läden was down" in text
+    assert all("&lt;b&gt;Läden" in body and "<b>Läden" not in body for body in (html, render(report)))
 
 
 def test_two_good_days_are_no_good_week():
