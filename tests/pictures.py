@@ -13,6 +13,7 @@ from PIL import Image
 from playwright.async_api import expect
 
 from tests.cfa import sample_company
+from tests.dashboards import sample_status
 from tests.dashboards.browser import DESKTOP, PHONE, browser
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_locations import troubled
@@ -42,6 +43,7 @@ PICTURES: dict[str, Callable[[Path], None]] = {
     "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 995}),
     "console-locations": partial(draw_console, "/locations", viewport=DESKTOP | {"height": 920}),
     "report": sample_company.draw,
+    "status": sample_status.draw,
     "board": draw_board,
 }
 

@@ -14,6 +14,7 @@ from pydantic import BaseModel
 from canary.kinds.kind import Kind
 from cfa.api.ping_tokens import token_problems
 from cfa.delivery.destinations.by_apprise import MissingPackage, import_apprise
+from dashboards.config.logo import read_logo
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations
 from fivenines.config.shorthand import Watched
@@ -182,6 +183,8 @@ def _check_local_file(model: BaseModel, name: str, value: str | Path) -> None:
     elif name == "url_file" and getattr(model, "kind", None) != "apprise":
         if not _is_url(read_token(value)):
             raise ValueError(f"{value} holds no http:// or https:// address; write the address alone, without quotes")
+    elif name == "status_logo_file":
+        read_logo(value)
     elif name in _MULTILINE_SECRETS:
         read_secret(value)
     elif not hasattr(model, f"{name.removesuffix('key_file')}certificate_file"):  # a key is checked with its cert
