@@ -12,7 +12,7 @@ Beside the budget in time, the API reports the two budgets in probes of :mod:`cf
 
 import re
 from collections.abc import Collection, Iterable, Mapping
-from functools import partial
+from functools import cache, partial
 from itertools import chain, islice
 from math import ceil
 from typing import Any
@@ -217,6 +217,7 @@ class ServiceBoard:
         }
 
 
+@cache
 def _natural_key(name: str) -> str:
     """Return a sort key that puts ``web-2`` before ``web-10``."""
     return _NUMBER.sub(lambda number: number[0].zfill(10), name)

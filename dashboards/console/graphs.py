@@ -57,7 +57,8 @@ def crop(series: Series, steps_min: int = 1) -> Series:
 def fit(series: Series) -> Series:
     """Crop a series to the time with data. The last step is dropped if it is empty, as it may have only just begun."""
     series = crop(series)
-    return _take(series, 0, len(series.good) - 1) if len(series.good) > 1 and series.good[-1] is None else series
+    is_empty = len(series.good) > 1 and series.good[-1] is None and not (series.downtime_seconds or [0])[-1]
+    return _take(series, 0, len(series.good) - 1) if is_empty else series
 
 
 def _take(series: Series, first: int, end: int) -> Series:

@@ -174,6 +174,7 @@ def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list
     name = next(part.service for part in incident.affected if part.downtime_seconds == seconds)
     service = services.get(name) or Service(name=name)
     whose = f"of {service.label}{', the longest' if len(incident.affected) > 1 else ''}"
+    whose += ", since it reopened" if incident.earlier else ""
     planned = ", before any planned work is taken out" if service.planned_downtime_seconds else ""
     facts = [Fact("Downtime", wording.duration(seconds), whose + planned)]
     if allowed := service.downtime_allowed_seconds:

@@ -18,7 +18,7 @@ async def test_updates_keep_focus_and_typed_text() -> None:
         link = page.get_by_role("link", name="carts", exact=True)
         await link.focus()
         answers["services"][:2] = answers["services"][1::-1]
-        await expect(page.locator(".row h2")).to_have_text(["carts", "shop", "invoices"])
+        await expect(page.locator(".row h2")).to_have_text([row["name"] for row in answers["services"]])
         assert await link.evaluate("link => link === document.activeElement")
 
         await page.keyboard.type("/ma")

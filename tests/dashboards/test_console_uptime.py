@@ -13,6 +13,7 @@ from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredS
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT
 from fivenines_core.wire.observation import Observation, Outcome
 from tests.cfa.checks.story import Story
+from tests.cfa.jobs.story import NIGHTLY, JobStory
 from tests.cfa.services import feed
 from tests.cfa.world import START
 from tests.dashboards.real_engine import readers_of
@@ -94,3 +95,13 @@ async def test_an_expiring_certificate_is_a_note_and_the_page_has_its_date(tmp_p
 def test_only_a_valid_date_replaces_that_of_the_old_certificate(later, shown):
     evaluator = watch(with_certificate(each, later if each.readings[0].at > START else 1_000) for each in probes(3))
     assert evaluator.expiring_certificates.dates.expires_at("shop") == shown
+
+
+def test_a_job_is_healthy_from_its_next_success_although_its_incident_is_held_open():
+    story, seen = JobStory({"shop": {"heartbeat": NIGHTLY}}), []
+    for kind, seconds in (("fail", 60), ("success", 240), ("fail", 420), ("success", 60), ("fail", 10)):
+        story.ping(kind, "shop")
+        story.wait(seconds)
+        row = board_of(story.evaluator).row(0)
+        seen.append((row["state"], row["recovered_at"], len(row["incidents"])))
+    assert seen[2:] == [("failing", None, 1), ("ok", START + 720, 1), ("failing", None, 1)]
