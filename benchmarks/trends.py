@@ -4,7 +4,7 @@
 
 The year is stored in both ways in which a collector keeps one: all in SQLite, which is the default with ``services``,
 and as the Parquet history with the last eight days in SQLite too. Each service blips twice a week and pages once a
-month; these incidents are copies of what the real evaluator emits, moved in time.
+month; these incidents and outages are copies of what the real evaluator emits, moved in time.
 """
 
 import asyncio
@@ -22,7 +22,9 @@ import msgspec
 import numpy as np
 
 from benchmarks.figures import Result
-from cfa.engine.state.database import Commit, StateStore
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.engine import snapshots
+from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.incidents.incident import Incident
 from collector import process
 from collector.history import bookkeeping, layout
@@ -82,24 +84,38 @@ def store_locally(database: sqlite3.Connection, sealed: SealedTable) -> None:
     database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", row)
 
 
-def template(seconds: int) -> str:
-    """The JSON of the incident that the evaluator makes of an outage of the service NAME."""
+def template(seconds: int) -> tuple[str, RecordedOutage]:
+    """The incident's JSON and the record that the evaluator makes of an outage of the service NAME."""
     story = Story({"zzname": {"page_after": "20s"}})
     story.run(30)
     story.run(seconds, down("zzname"))
     story.run(60)
     (incident,) = story.evaluator.incidents()
-    return msgspec.json.encode(incident).decode()
+    (outage,) = story.evaluator.checks.recorder.outages["zzname"].values()
+    return msgspec.json.encode(incident).decode(), outage
 
 
-def moved(text: str, name: str, at: int) -> Incident:
-    """The template's incident for this service and time."""
+def moved(text: str, outage: RecordedOutage, name: str, at: int) -> tuple[Incident, RecordedOutage]:
+    """The template's incident and outage for this service and time."""
 
-    def shift(number: str) -> float:
+    def shift(number: str | float) -> float:
         return float(number) + (at - START - 30) * (abs(float(number) - START) < DAY)
 
     incident = Incident.from_json(json.loads(text.replace("zzname", name), parse_float=shift))
-    return dataclasses.replace(incident, id=f"i-{at}-{name}")
+    key = f"i-{at}-{name}"
+    stretches = tuple(one._replace(start=shift(one.start), end=shift(one.end)) for one in outage.stretches)
+    return dataclasses.replace(incident, id=key), msgspec.structs.replace(
+        outage, id=key, incident=key, service=name, started_at=shift(outage.started_at), stretches=stretches
+    )
+
+
+def snapshot() -> Snapshot:
+    """The state of an engine that has watched every service all year, but for a minute each month."""
+    story, start = Story({name: {} for name in NAMES}), END - DAYS * DAY
+    story.run(3)
+    running = [(at, min(END, at + 30 * DAY - 60)) for at in range(start, END, 30 * DAY)]
+    story.evaluator.checks.recorder.watched = WatchedTime(running, {name: [(start, END)] for name in NAMES})
+    return Snapshot(cursor=0, received_at=END, judgement=snapshots.dump(story.evaluator), answered=b"")
 
 
 def write_year(folder: Path) -> None:
@@ -127,12 +143,14 @@ def write_year(folder: Path) -> None:
                 write_day(database, writer, history, dimensions, sealed)
             for version in sealed if not has_history or day >= END - LOCAL_DAYS * DAY else ():
                 store_locally(database, version)
-            incidents = [
-                moved(templates[failures[step, n]], NAMES[n], day + 300 * step)
+            copies = [
+                moved(*templates[failures[step, n]], NAMES[n], day + 300 * step)
                 for step, n in np.argwhere(failures).tolist()
             ]
-            store.apply(Commit(incidents=tuple((one.opened_at, one) for one in incidents)), day)
+            incidents = tuple((one.opened_at, one) for one, _ in copies)
+            store.apply(Commit(incidents=incidents, outages=tuple(outage for _, outage in copies)), day)
             print(f"\r  day {DAYS - (END - day) // DAY + 1} of {DAYS}", end="", file=sys.stderr)
+        store.apply(Commit(snapshot=snapshot()), END)
     print(file=sys.stderr)
     ledger.close()
     history.close()
@@ -196,6 +214,7 @@ def command(folder: Path, label: str) -> dict[str, float]:
         output.seek(0)
         services = json.load(output)["services"]
     assert len(services) == SERVICES
+    assert all(one["downtime_seconds"] and not one["uptime_estimated"] for one in services)
     assert all(
         one["good"] + one["bad"] == (DAYS * 24 - 1) * 60 for one in services
     )  # Berlin's day ends an hour earlier

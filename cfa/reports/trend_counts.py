@@ -38,13 +38,15 @@ class TrendCounts:
             np.searchsorted(self._edges, np.arange(self.since, until, INTERVAL_SECONDS), side="right") - 1
         )
         self._rows: dict[tuple[str | None, str], int] = {}
+        self._key_rows: dict[TotalKey, int] = {}
         self._sums = np.zeros((0, 2, len(self._edges) - 1), dtype=np.int64)
         self._bad_by_hour = np.zeros((0, HOURS_PER_WEEK), dtype=np.int64)
         self._has_failed: NDArray[np.bool_] = np.zeros((0, week_count, HOURS_PER_WEEK), dtype=np.bool_)
 
     def add(self, totals: Totals) -> None:
         """Add sums by table. Sums by zone and endpoint can stand in for them, but only for the service None."""
-        rows = np.array([self._row_of(key) for key in totals.keys], dtype=np.int64)[totals.key]
+        self._key_rows |= {key: self._row_of(key) for key in totals.keys if key not in self._key_rows}
+        rows = np.array([self._key_rows[key] for key in totals.keys], dtype=np.int64)[totals.key]
         self._make_room()
         starts, (good, bad) = totals.start, good_and_bad(totals)
         is_wanted = (rows >= 0) & (starts >= self.since) & (starts < self.until)

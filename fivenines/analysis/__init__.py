@@ -1,7 +1,8 @@
-"""Read recorded counts and incidents as pandas data frames (shell). See ``docs/guide/trends.md``.
+"""Read recorded uptime, counts and incidents as pandas data frames (shell). See ``docs/guide/trends.md``.
 
 >>> from fivenines import analysis
 >>> data = analysis.from_files(".fivenines")  # doctest: +SKIP
+>>> data.uptime("2026-11", every="week")  # doctest: +SKIP
 >>> data.availability("2026-W47", by=["service", "location"])  # doctest: +SKIP
 """
 

@@ -5,13 +5,19 @@ import datetime as dt
 import time
 from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from math import ceil
 from typing import Any, TypeVar
 
 import pandas as pd
 
+from cfa.reports.build import ReportTerms
 from cfa.reports.compute import read_days
 from cfa.reports.period import Period
+from cfa.services.book import UptimeBook
+from cfa.services.reading import read_shares
+from cfa.statistics.spans import Span
 from fivenines.analysis.frames import CountFrames, outage_frame
+from fivenines.analysis.uptime_frames import downtime_frame, steps_of, uptime_frame
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -21,7 +27,7 @@ T = TypeVar("T")
 
 
 class Dataset:
-    """The counts and incidents of an installation. Each call reads them afresh, and changes nothing.
+    """The uptime, counts and incidents of an installation. Each call reads them afresh, and changes nothing.
 
     Every method takes either a ``period`` (``2026-W47``, ``2026-11`` or ``2026-11-16``) or ``start`` and ``end``; the
     default is the last 30 days. Periods and times without an offset are in :attr:`time_zone`.
@@ -35,6 +41,21 @@ class Dataset:
     def __init__(self, records: Records, clock: Callable[[], float] = time.time) -> None:
         self._records, self._clock = records, clock
         self.time_zone = records.config.report_zone
+
+    def uptime(
+        self, period: str | None = None, *, start: Time | None = None, end: Time | None = None, every: str | None = None
+    ) -> pd.DataFrame:
+        """Return each service's uptime, downtime and budget, for the whole time or ``every`` day, week or month."""
+        span, objective_of = self._exact_span(period, start, end), ReportTerms.of(self._records.config).objective_of
+        steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
+        return uptime_frame(_run(self._read_book(*span)), steps, objective_of, self.time_zone)
+
+    def downtime(
+        self, period: str | None = None, *, start: Time | None = None, end: Time | None = None
+    ) -> pd.DataFrame:
+        """Return a row for each outage and blip. A service's rows add up to its downtime in :meth:`uptime`."""
+        span = self._exact_span(period, start, end)
+        return downtime_frame(_run(self._read_book(*span)), *span, self.time_zone)
 
     def intervals(
         self,
@@ -73,6 +94,15 @@ class Dataset:
         span = self._span(period, start, end)
         return outage_frame(_run(self._records.read_incidents(span.start, span.end)), span)
 
+    async def _read_book(self, start: float, end: float) -> UptimeBook:
+        now, first = self._clock(), interval_of(start)
+        stop = max(first, interval_of(min(end - 1e-3, now)) + INTERVAL_SECONDS)
+        record = await self._records.read_record(first, now)
+        async with self._records.open_ledger((first, stop)) as ledger:
+            book = UptimeBook(self._records.config.inventory, record, now, await ledger.excluded_times())
+            await read_shares(book, ledger, first, stop)
+        return book
+
     async def _fill(self, frames: CountFrames) -> None:
         async with self._records.open_ledger((frames.starts.start, frames.starts.stop)) as ledger:
             async for totals in read_days(ledger, frames.kind, frames.starts.start, frames.starts.stop):
@@ -81,15 +111,20 @@ class Dataset:
             frames.add(counters)
 
     def _span(self, period: str | None, start: Time | None, end: Time | None) -> Period:
+        first, last = self._exact_span(period, start, end)
+        return Period("", interval_of(first), interval_of(last - 1e-3) + INTERVAL_SECONDS, self.time_zone)
+
+    def _exact_span(self, period: str | None, start: Time | None, end: Time | None) -> Span:
         if period is not None:
             if start is not None or end is not None:
                 raise ValueError("give a period, or start and end, but not both")
-            return Period.parse(period, self.time_zone)
-        last = self._clock() if end is None else self._parse_time(end)
+            parsed = Period.parse(period, self.time_zone)
+            return parsed.start, parsed.end
+        last = ceil(self._clock()) if end is None else self._parse_time(end)
         first = last - BUDGET_SECONDS if start is None else self._parse_time(start)
         if first >= last:
             raise ValueError(f"start ({start}) must be before end ({end or 'now'})")
-        return Period("", interval_of(first), interval_of(last - 1e-3) + INTERVAL_SECONDS, self.time_zone)
+        return first, last
 
     def _parse_time(self, value: Time) -> float:
         if isinstance(value, int | float):

@@ -29,10 +29,10 @@ OUTAGE_COLUMNS = {
     "severity": "string",
     "category": "string",
     "blip": "bool",
-    "began_at": "float64",
-    "ended_at": "float64",
-    "paged_at": "float64",
-    "acknowledged_at": "float64",
+    "began_at": "time",
+    "ended_at": "time",
+    "paged_at": "time",
+    "acknowledged_at": "time",
     "duration_seconds": "float64",
     "budget_burned": "float64",
 }
@@ -111,9 +111,15 @@ def outage_frame(incidents: Iterable[ReportedIncident], span: Period) -> pd.Data
         for outage in incident.outages
         if not incident.folded_into and outage.overlaps(span.start, span.end)
     ]
-    frame = pd.DataFrame(rows, columns=list(OUTAGE_COLUMNS)).astype(OUTAGE_COLUMNS)
-    times = {name: _to_times(frame[name], span.zone) for name in OUTAGE_COLUMNS if name.endswith("_at")}
-    return frame.assign(**times).sort_values(["began_at", "incident", "service"], ignore_index=True)
+    frame = typed_frame(rows, OUTAGE_COLUMNS, span.zone)
+    return frame.sort_values(["began_at", "incident", "service"], ignore_index=True)
+
+
+def typed_frame(rows: Sequence[Sequence[object]], columns: dict[str, str], zone: str) -> pd.DataFrame:
+    """Return a frame with these columns and types. The type ``time`` turns epoch seconds into local times."""
+    times = [name for name, kind in columns.items() if kind == "time"]
+    frame = pd.DataFrame(rows, columns=list(columns)).astype(columns | dict.fromkeys(times, "float64"))
+    return frame.assign(**{name: _to_times(frame[name], zone) for name in times})
 
 
 def _sum(rows: pd.DataFrame) -> pd.DataFrame:

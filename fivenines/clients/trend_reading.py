@@ -10,9 +10,13 @@ import pickle
 import sys
 from collections.abc import Callable
 
+from msgspec import structs
+
 from cfa.reports.compute import read_days
 from cfa.reports.job_process import run_in_child
 from cfa.reports.trend_counts import DAY_SECONDS, TrendCounts
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.reading import add_totals
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
 
@@ -27,43 +31,59 @@ CHILD_SHARE = 0.55
 """The second process takes the larger part, because the first also reads the incidents."""
 
 
-async def fill_counts(records: Records, counts: TrendCounts, progress: Progress) -> None:
-    """Add everything that the empty ``counts`` needs. Raises ``OSError``."""
+async def fill_counts(
+    records: Records, counts: TrendCounts, record: UptimeRecord, now: float, progress: Progress
+) -> UptimeBook:
+    """Add everything that the empty ``counts`` needs, and return the book of the same time. Raises ``OSError``."""
+    async with records.open_ledger((counts.until - 1, counts.until)) as ledger:
+        book = UptimeBook(records.config.inventory, record, now, await ledger.excluded_times())
     seconds = counts.until - counts.since
     if not isinstance(records.counts, CollectorConfig) or seconds < MIN_SHARED_SECONDS or (os.cpu_count() or 1) < 2:
-        await _add_span(records, counts, counts.since, counts.until, progress)
-        return
+        await _add_span(records, counts, book, (counts.since, counts.until), progress)
+        return book
     middle = counts.since + round(CHILD_SHARE * seconds / DAY_SECONDS) * DAY_SECONDS
     empty = TrendCounts(counts.until, len(counts.weeks), counts.weeks[0].zone)
-    child = asyncio.create_task(run_in_child("sum", records, empty, counts.since, middle, program=__name__))
+    own_book = _book_for_child(book, counts.since, middle)
+    child = asyncio.create_task(run_in_child("sum", records, empty, own_book, (counts.since, middle), program=__name__))
     try:
-        await _add_span(records, counts, middle, counts.until, progress)
-        counts.merge(pickle.loads(await child))  # noqa: S301 -- a pipe from our own child
+        await _add_span(records, counts, book, (middle, counts.until), progress)
+        earlier_counts, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child
     finally:
         child.cancel()
         await asyncio.gather(child, return_exceptions=True)
+    counts.merge(earlier_counts)
+    book.shares.merge(earlier_shares)
+    return book
+
+
+def _book_for_child(book: UptimeBook, start: int, end: int) -> UptimeBook:
+    """Return a book with shares of its own. Only an estimate needs the outages, which are slow to copy."""
+    record = book.record if book.unrecorded(start, end) else structs.replace(book.record, outages={})
+    return UptimeBook(book.inventory, record, book.at)
 
 
 async def _add_span(
-    records: Records, counts: TrendCounts, start: int, end: int, progress: Progress | None = None
+    records: Records, counts: TrendCounts, book: UptimeBook, span: tuple[int, int], progress: Progress | None = None
 ) -> None:
+    start, end = span
     for first in range(start, end, SLICE_SECONDS):
         last = min(end, first + SLICE_SECONDS)
         async with records.open_ledger((first, last)) as ledger:
             async for tables in read_days(ledger, "tables", first, last):
                 counts.add(tables)
+                await add_totals(book, ledger, tables)
                 if progress is not None and len(tables.start):
                     progress((int(tables.start.max()) - start) / (end - start))
 
 
 def main() -> None:
     """Sum the span that the parent passed."""
-    records, counts, start, end = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
+    records, counts, book, span = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
     try:
-        asyncio.run(_add_span(records, counts, start, end))
+        asyncio.run(_add_span(records, counts, book, span))
     except (OSError, ValueError) as error:
         sys.exit(str(error))
-    pickle.dump(counts, sys.stdout.buffer)
+    pickle.dump((counts, book.shares), sys.stdout.buffer)
 
 
 if __name__ == "__main__":

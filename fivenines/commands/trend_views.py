@@ -4,7 +4,6 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from math import ceil
 
-from rich.cells import cell_len
 from rich.text import Text
 
 from cfa.reports import trend_wording, wording
@@ -14,9 +13,10 @@ from fivenines.commands.views import escape_for_terminal
 
 BARS, SHADES = "▁▂▃▄▅▆▇█", "·░▒▓█"
 SPARK_WEEKS = 12
-MAX_NAME_WIDTH = 22
+MIN_NAME_WIDTH = 12
 MAX_WARNED_SERVICES = 10
 LABEL_WIDTH = 21
+ESTIMATED = "~ Estimated from five-minute counts where no outages were recorded."
 
 
 def render_trends(trends: Trends, silent: Sequence[str], width: int) -> Iterator[Text]:
@@ -34,27 +34,14 @@ def render_trends(trends: Trends, silent: Sequence[str], width: int) -> Iterator
 
 
 def _overview(trends: Trends, width: int) -> Iterator[Text]:
-    name_width = min(
-        MAX_NAME_WIDTH + max(0, width - 80), max(7, *(cell_len(_title(trend)) for trend in trends.services))
-    )
     yield from _wrap(f"Trends of {len(trends.services):,} services: {trend_wording.span(trends)}", width, "bold")
     yield Text()
-    yield Text(
-        f"{'Service':<{name_width}} {'Available':>10}  {'By week':<{SPARK_WEEKS}} {'Pages':>5} {'Blips':>6}  Error budget",
-        "bold",
-    )
-    for trend in trends.services:
-        name = Text(_title(trend))
-        name.truncate(name_width, overflow="ellipsis", pad=True)
-        pages, blips = (_count(getattr(week, field) for week in trend.weeks) for field in ("pages", "blips"))
-        availability = f" {wording.against(trend.ratio, trend.objective):>10}  ", _style(trend.ratio, trend.objective)
-        budget = wording.budget(trend.budget.left), "red" if trend.budget.state == "spent" else ""
-        yield Text.assemble(name, availability, _sparkline(trend), f" {pages:>5} {blips:>6}  ", budget)
-    yield from _wrap(
-        f"By week: failures of up to {SPARK_WEEKS} weeks. ▁ none, ▂ to ▄ within the objective, ▅ to █ missed it.",
-        width,
-        "dim",
-    )
+    yield from _table(trends, width)
+    what = "downtime" if any(trend.has_uptime for trend in trends.services) else "failures"
+    legend = f"By week: {what} of up to {SPARK_WEEKS} weeks. ▁ none, ▂ to ▄ within the objective, ▅ to █ missed it."
+    yield from _wrap(f"{legend} Budget: of the last 30 days.", width, "dim")
+    if any(trend.uptime_estimated for trend in trends.services):
+        yield from _wrap(ESTIMATED, width, "dim")
     if trends.response is not None:
         yield Text()
         yield from _facts(trend_wording.response_times(trends.response), width)
@@ -75,26 +62,57 @@ def _overview(trends: Trends, width: int) -> Iterator[Text]:
     yield Text("One service in detail: fivenines trends SERVICE", "dim")
 
 
+def _table(trends: Trends, width: int) -> Iterator[Text]:
+    """Yield a line for each service. The names get the room that the figures leave."""
+    figure = "Uptime" if any(trend.has_uptime for trend in trends.services) else "Available"
+    head = [Text(label, "bold") for label in ("Service", figure, "Down", "By week", "Pages", "Blips", "Budget")]
+    rows = [head, *map(_cells, trends.services)]
+    widths = [max(cell.cell_len for cell in column) for column in zip(*rows, strict=True)]
+    gap = "  " if sum(widths) + 2 * len(widths) <= width else " "
+    widths[0] = min(widths[0], max(MIN_NAME_WIDTH, width - sum(own + len(gap) for own in widths[1:])))
+    for row in rows:
+        row[0].truncate(widths[0], overflow="ellipsis")
+        for cell, own, side in zip(row, widths, "<>><>>>", strict=True):
+            cell.align("left" if side == "<" else "right", own)
+        yield Text(gap).join(row)
+
+
+def _cells(trend: ServiceTrend) -> list[Text]:
+    is_below = trend.headline is not None and trend.headline < trend.objective
+    budget = Text(trend_wording.budget_left(trend), "red" if trend.shown_budget.state == "spent" else "")
+    return [
+        Text(_title(trend)),
+        Text(_figure(trend, trend.objective), "red" if is_below else ""),
+        Text(trend_wording.downtime(trend.downtime_seconds)),
+        Text.assemble(*(_spark(week, trend.objective) for week in trend.weeks[-SPARK_WEEKS:])),
+        Text(_count(week.pages for week in trend.weeks)),
+        Text(_count(week.blips for week in trend.weeks)),
+        Text("removed", "dim") if trend.removed else budget,
+    ]
+
+
 def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
-    availability, objective = wording.against(trend.ratio, trend.objective), wording.percent(trend.objective)
-    yield from _wrap(f"{trend.title}: {availability} available, objective {objective}", width, "bold")
+    title, objective = trend.title + " (removed)" * trend.removed, wording.percent(trend.objective)
+    yield from _wrap(f"{title}: {trend_wording.headline(trend)}, objective {objective}", width, "bold")
     counted_by = "" if trend.source == "canary" else f". Counted by: {wording.SOURCES[trend.source]}"
     yield from _wrap(trend_wording.span(trends) + counted_by, width, "dim")
     yield Text()
-    yield Text(f"{'Week':<8}  {'From':<6} {'Available':>10} {'Pages':>6} {'Blips':>6} {'Failed':>11}", "bold")
-    max_lost = max(1 - trend.objective, 1e-9, *(1 - week.ratio for week in trend.weeks if week.ratio is not None))
+    figure, loss = ("Uptime", "Down") if trend.has_uptime else ("Available", "Failed")
+    yield Text(f"{'Week':<8}  {'From':<6} {figure:>10} {loss:>11} {'Pages':>6} {'Blips':>6}", "bold")
+    max_burn = max(1.0, *(_burn(week, trend.objective) for week in trend.weeks))
     for week in trend.weeks:
         line = Text(f"{week.week}  {trend_wording.date(week.start, trends).partition(' ')[2]:>6} ")
-        if week.ratio is None:
+        if week.headline is None:
             yield line.append(f"{'no data':>10}", "dim")
             continue
-        style, bar = (
-            _style(week.ratio, trend.objective),
-            "█" * ceil((1 - week.ratio) / max_lost * max(0, min(width, 80) - 55)),
-        )
-        line.append(f"{wording.against(week.ratio, trend.objective):>10}", style)
-        line.append(f" {_count([week.pages]):>6} {_count([week.blips]):>6} {week.bad:>11,}")
+        style = "red" if week.has_missed(trend.objective) else ""
+        bar = "█" * ceil(_burn(week, trend.objective) / max_burn * max(0, min(width, 80) - 56))
+        lost = trend_wording.downtime(week.downtime_seconds) if trend.has_uptime else f"{week.bad:,}"
+        line.append(f"{_figure(week, trend.objective):>10}", style)
+        line.append(f" {lost:>11} {_count([week.pages]):>6} {_count([week.blips]):>6}")
         yield line.append(f"  {bar}".rstrip(), style or "green")
+    if trend.uptime_estimated:
+        yield from _wrap(ESTIMATED, width, "dim")
     if trend.hours:
         yield Text()
         yield from _heat_map(trend)
@@ -104,7 +122,8 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
 
 def _heat_map(trend: ServiceTrend) -> Iterator[Text]:
     bad, max_bad = {(hour.weekday, hour.hour): hour.bad for hour in trend.hours}, trend.hours[0].bad
-    yield Text.assemble(("Failed requests by hour of the week", "bold"), (f" (· none, █ up to {max_bad:,})", "dim"))
+    title = f"Failed {trend_wording.unit(trend)}s by hour of the week"
+    yield Text.assemble((title, "bold"), (f" (· none, █ up to {max_bad:,})", "dim"))
     yield Text("     " + "".join(f"{hour:02d}:00 " for hour in range(0, 24, 3)).rstrip(), "dim")
     for weekday in WEEKDAYS:
         levels = [ceil(heat(bad.get((weekday, hour), 0), max_bad) * (len(SHADES) - 1)) for hour in range(24)]
@@ -113,22 +132,22 @@ def _heat_map(trend: ServiceTrend) -> Iterator[Text]:
         )
 
 
-def _sparkline(trend: ServiceTrend) -> Text:
-    line = Text.assemble(*(_spark(week, trend.objective) for week in trend.weeks[-SPARK_WEEKS:]))
-    line.pad_right(SPARK_WEEKS - len(line))
-    return line
-
-
 def _spark(week: WeekTrend, objective: float) -> tuple[str, str]:
-    """Return a bar for the failures of a week, in multiples of those that the objective allows."""
-    if week.ratio is None:
+    if week.headline is None:
         return " ", ""
-    burn = (1 - week.ratio) / max(1 - objective, 1e-12)
-    return BARS[sum(burn > bound for bound in (0, 0.25, 0.5, 1, 2, 5, 10))], _style(week.ratio, objective) or "green"
+    level = sum(_burn(week, objective) > bound for bound in (0, 0.25, 0.5, 1, 2, 5, 10))
+    return BARS[level], "red" if week.has_missed(objective) else "green"
 
 
-def _style(ratio: float | None, objective: float) -> str:
-    return "red" if ratio is not None and ratio < objective else ""
+def _burn(week: WeekTrend, objective: float) -> float:
+    """Return a week's downtime, or else its failures, in multiples of what the objective allows."""
+    if week.downtime_allowed_seconds is not None:
+        return (week.downtime_seconds or 0.0) / max(week.downtime_allowed_seconds, 1e-12)
+    return 0.0 if week.ratio is None else (1 - week.ratio) / max(1 - objective, 1e-12)
+
+
+def _figure(trend: ServiceTrend | WeekTrend, objective: float) -> str:
+    return "~" * trend.uptime_estimated + wording.against(trend.headline, objective)
 
 
 def _count(counts: Iterable[int | None]) -> str:

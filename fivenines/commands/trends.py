@@ -1,11 +1,14 @@
 """The command ``fivenines trends``: show how the services have done over the last weeks (shell)."""
 
 import asyncio
+import contextlib
 import dataclasses
 import difflib
+import gc
+import json
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Annotated
 
 import msgspec
@@ -14,7 +17,7 @@ from rich.console import Console
 
 from cfa.reports.period import Period
 from cfa.reports.trend_model import DEFAULT_WEEKS, Trends
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config
 from fivenines.commands.progress import progress_bar
 from fivenines.commands.views import escape_for_terminal
 from fivenines.config import Config
@@ -24,6 +27,18 @@ MAX_WEEKS = 520
 MAX_NAMES = 8
 
 
+@contextlib.contextmanager
+def _rare_garbage_collection() -> Iterator[None]:
+    """Keep Python from scanning a year's incidents and outages again and again while they are loaded."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(50_000)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
+
+
+@_rare_garbage_collection()
 def trends(
     service: Annotated[
         str | None, typer.Argument(help="Show this service in detail. Default: an overview of all.")
@@ -43,7 +58,7 @@ def trends(
 ) -> None:
     """Show how each service has done week by week, and what to change.
 
-    It shows availability by week, the hours in which a service fails, blips and their cost, the times to acknowledge and
+    It shows uptime by week, the hours in which a service fails, blips and their cost, the times to acknowledge and
     to recover, when the error budget runs out, and the page_after that would have spared the useless pages of the last
     30 days. It works whether `fivenines up` is running or not.
 
@@ -66,7 +81,7 @@ def trends(
     if service is not None:
         result = _select(result, service, settings)
     if as_json:
-        print_json(msgspec.to_builtins(result))
+        typer.echo(msgspec.json.format(json.dumps(msgspec.to_builtins(result))))  # json.dumps is slow to indent
         return
     console = Console(highlight=False)
     measured = {name for name, configured in settings.cfa.inventory.services.items() if configured.is_measured}
@@ -85,13 +100,20 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     from cfa.reports.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
     from cfa.reports.trend_counts import TrendCounts  # noqa: PLC0415
     from cfa.reports.trends import build_trends  # noqa: PLC0415
+    from cfa.services.book import UptimeRecord  # noqa: PLC0415
     from fivenines.clients.records import Records  # noqa: PLC0415
     from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415
 
     records, counts = Records.of(settings), TrendCounts(until, weeks, settings.cfa.report_zone)
+    now = time.time()
+    try:
+        record = await records.read_record(counts.since, now)
+    except OSError as error:
+        record = UptimeRecord()
+        typer.echo(f"fivenines trends: uptime is estimated: {error}", err=True)
     reading = asyncio.create_task(records.read_incidents(counts.since, until, titled=False))
     try:
-        await fill_counts(records, counts, progress)
+        book = await fill_counts(records, counts, record, now, progress)
     finally:
         await asyncio.gather(reading, return_exceptions=True)
     try:
@@ -99,7 +121,7 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     except OSError as error:
         incidents = None
         typer.echo(f"fivenines trends: without blips and pages: {error}", err=True)
-    return build_trends(counts, incidents, settings.cfa.inventory, ReportTerms.of(settings.cfa).objective_of)
+    return build_trends(counts, incidents, settings.cfa.inventory, ReportTerms.of(settings.cfa).objective_of, book=book)
 
 
 def _select(result: Trends, name: str, settings: Config) -> Trends:

@@ -1,25 +1,22 @@
 """Trends and the report's outages: counts against a plain recount, and incidents from the real evaluator."""
 
-import csv
 import datetime as dt
 from collections import Counter
-from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import numpy as np
 import pytest
 
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.reports import trend_wording
 from cfa.reports.budget_forecast import forecast_budget
-from cfa.reports.build import ReportTerms, build_report
-from cfa.reports.files import write_report
 from cfa.reports.incidents import ReportedIncident
-from cfa.reports.page import render, render_mail_body
 from cfa.reports.period import Period
 from cfa.reports.trend_counts import TrendCounts
 from cfa.reports.trend_outages import OutageTrends
 from cfa.reports.trends import build_trends
-from fivenines_core.model.formatting import budget_percent, duration
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.statistics.spans import Stretch
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import OperationClass, Outcome
@@ -93,6 +90,38 @@ def test_a_few_hours_give_no_forecast() -> None:
     assert (forecast([50], days=1).state, forecast([], days=0).left) == ("unknown", None)
 
 
+def timed_trends(until, now, outages):
+    """The shop and a removed service, watched for 40 days. Half of their probes failed, at one location."""
+    counts, watched = TrendCounts(until, 2, ZONE), [(now - 40 * DAY, now)]
+    counts.add(sum_rows("tables", [row(name, until - 300, 50, 50) for name in ("gone", "shop")]))
+    record = UptimeRecord(watched=WatchedTime(watched, {"gone": watched, "shop": watched})).with_outages(
+        RecordedOutage(id=str(at), service=name, started_at=at, stretches=(Stretch(at, at + down),), is_blip=down < 20)
+        for name, at, down in outages
+    )
+    inventory = Story({"shop": {}}).config.cfa.inventory
+    return build_trends(counts, [], inventory, lambda *_: 0.999, book=UptimeBook(inventory, record, now))
+
+
+def test_people_see_time_and_programs_keep_the_probes() -> None:
+    start, end = LAST_WEEK.start, LAST_WEEK.end
+    outages = [("shop", start, 1390), ("shop", start + DAY, 10), ("shop", end, 50), ("gone", start, DAY)]
+    trends = timed_trends(end, end + 60, outages)
+    shop, gone = trends.services
+    assert (gone.removed, list(trend_wording.warnings(gone, trends))) == (True, [])
+    assert (shop.ratio, shop.weeks[-1].uptime_verdict) == (0.5, "missed")
+    assert trend_wording.headline(shop) == "99.76 % uptime, down 23 min 20 s"
+    assert shop.downtime_budget.runs_out_at - end == pytest.approx((2592 - 1400) / 200 * DAY)
+    assert trend_wording.forecast(shop, trends).startswith("19 min 52 s left of the 43 min 12 s allowed")
+    assert (shop.downtime_blips.count, shop.downtime_blips.budget_burned) == (1, pytest.approx(10 / 2592))
+
+
+@pytest.mark.parametrize("ahead", [0, 300], ids=["report", "command"])
+def test_the_current_week_runs_up_to_now_and_has_its_whole_allowance(ahead) -> None:
+    at = LAST_WEEK.start + 3600
+    week = timed_trends(at + ahead, at + 90, [("shop", at, 90)]).services[0].weeks[-1]
+    assert (week.downtime_seconds, week.downtime_allowed_seconds, week.has_missed(0.999)) == (90, 604.8, False)
+
+
 def incidents_of(story):
     """The latest state of each incident, as the engine stores it."""
     return [ReportedIncident.of(one, story.config.cfa.inventory) for one in story.evaluator.incidents()]
@@ -159,27 +188,3 @@ def test_a_short_outage_in_a_page_that_was_needed_is_not_useless(grouped) -> Non
     outages = OutageTrends(incidents_of(grouped), START, START + 300)
     advice = outages.advise(grouped.config.cfa.inventory.services["shop"])
     assert (advice.pages, advice.useless_pages, outages.response_times(None).pages) == (1, 0, 1)
-
-
-@pytest.mark.slow
-def test_each_service_of_a_group_is_charged_with_its_own_outage(grouped, tmp_path: Path) -> None:
-    (incident,), week = grouped.evaluator.incidents(), Period.week_of(START, ZONE)
-    rows = [row(name, int(START), 100, bad) for name, bad in (("db", 200), ("shop", 30))]
-    report = build_report(ReportTerms.of(grouped.config.cfa), week, rows, (), incidents_of(grouped), now=week.end)
-    pages = render(report).split('<section class="page')[1:3]
-    for page, own, seconds in zip(
-        pages, sorted(incident.affected, key=lambda part: part.service), (200, 30), strict=True
-    ):
-        assert f"1 incident, {duration(seconds)} in all" in page
-        assert f">{duration(seconds)}<" in page
-        assert f">{budget_percent(own.budget_burned)}<" in page
-        assert f"{week.local(own.since):%a %H:%M}" in page
-    text, html = render_mail_body(report, "")
-    assert f"\n{TITLE}: " in text
-    assert all("&lt;b&gt;Läden" in body and "<b>Läden" not in body for body in (html, render(report)))
-    write_report(report, ["csv"], tmp_path)
-    with next(tmp_path.glob("*-outages.csv")).open(encoding="utf-8-sig") as file:
-        assert {line["service"]: round(float(line["duration_seconds"])) for line in csv.DictReader(file)} == {
-            "db": 200,
-            "shop": 30,
-        }

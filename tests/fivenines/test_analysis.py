@@ -6,6 +6,7 @@ import hashlib
 import json
 import random
 import shutil
+import sqlite3
 from functools import partial
 from pathlib import Path
 
@@ -16,7 +17,8 @@ from rich.cells import cell_len
 from typer.testing import CliRunner
 
 from cfa import process as engine
-from cfa.engine.state.database import Commit, StateStore
+from cfa.engine import snapshots
+from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.reports.files import fetch_report
 from cfa.reports.period import Period
 from collector import process as collector
@@ -106,6 +108,8 @@ async def fill_ledger(folder: Path) -> None:
     await world.hear(readings(WEEK.start - 1, WEEK.start, WEEK.end - 1, WEEK.end))
     assert world.history.store.list("daily")
     await world.close()
+    with contextlib.closing(sqlite3.connect(folder / "ledger.db")) as database, database:
+        database.execute("DELETE FROM feed")  # a running engine would add these results to its record
 
 
 def fill_incidents(path: Path) -> None:
@@ -114,6 +118,8 @@ def fill_incidents(path: Path) -> None:
         story.run(seconds, down(*services))
     with StateStore(path) as store:
         store.apply(Commit(incidents=tuple((START, one) for one in story.evaluator.incidents())), START)
+        snapshot = Snapshot(cursor=0, received_at=START, judgement=snapshots.dump(story.evaluator), answered=b"[]")
+        store.apply(Commit(snapshot=snapshot, outages=story.evaluator.checks.recorder.take_unsaved()), START)
 
 
 @pytest.fixture(scope="module")
@@ -173,6 +179,9 @@ def frames(data: analysis.Dataset) -> dict[str, pd.DataFrame]:
         "days": data.availability(WEEK.name, every="day"),
         "intervals": data.intervals(WEEK.name, by=[]),
         "incidents": data.incidents(WEEK.name),
+        "uptime": data.uptime(WEEK.name),
+        "uptime by day": data.uptime(WEEK.name, every="day"),
+        "downtime": data.downtime(WEEK.name),
     }
 
 
@@ -239,6 +248,19 @@ def test_incidents_have_a_row_for_each_service(live) -> None:
     assert (incidents.loc["db", "locations"], pd.isna(incidents.loc["idle", "paged_at"])) == (("az1",), True)
 
 
+def test_uptime_is_that_of_the_report_and_days_and_rows_add_up_to_it(live) -> None:
+    report, found, _ = live
+    uptime = found["uptime"].set_index("service")
+    assert uptime["uptime_estimated"].to_dict() == {"db": True, "idle": False, "shop": True}
+    weeks = {one.service: one.weeks[-1].uptime for one in report.trends.services if one.has_uptime}
+    assert weeks == uptime["uptime"].drop("idle").to_dict()
+    for parts in (found["uptime by day"], found["downtime"]):
+        sums = parts.groupby("service")["downtime_seconds"].sum().to_dict()
+        assert sums == pytest.approx(uptime["downtime_seconds"].to_dict(), abs=0.01)
+    recorded = found["downtime"].query("kind != 'estimated'").set_index("service")
+    assert recorded["downtime_seconds"].to_dict() == {"db": 35, "shop": 18, "idle": 2}
+
+
 def digests(folder: Path) -> dict[Path, bytes]:
     return {
         path: hashlib.sha256(path.read_bytes()).digest()
@@ -262,6 +284,8 @@ def test_a_history_alone_has_the_sealed_hours_and_no_incidents(site: Path) -> No
     day = {"start": MIDNIGHT, "end": f"{pd.Timestamp(MIDNIGHT + DAY, unit='s')}", "by": ["check", "location"]}
     assert len(history.intervals(**day)) > 20
     pd.testing.assert_frame_equal(history.intervals(**day), ledger.intervals(**day))
+    estimate = history.uptime(start=MIDNIGHT, end=MIDNIGHT + DAY)
+    assert list(estimate.query("uptime_estimated and uptime < 1")["service"]) == ["db", "shop"]
     with pytest.raises(OSError, match="alarm engine"):
         history.incidents()
 
@@ -279,6 +303,8 @@ def test_no_data_is_an_empty_frame_and_mistakes_name_the_remedy(site: Path) -> N
     ]
     assert data.availability("2999-01", every="week").empty
     assert data.incidents("2020-01").empty
+    assert data.downtime("2020-01").empty
+    assert data.uptime("2999-01").empty
     for arguments, remedy in (
         ({"by": "zone"}, "location"),
         ({"every": "year"}, "month"),
@@ -318,7 +344,10 @@ def test_the_examples_of_the_guide_run(site: Path, monkeypatch: pytest.MonkeyPat
     exec(guide.split("```python\n")[1].split("```")[0], names)
     assert list(names["totals"]["service"]) == sorted(SERVICES)
     reference = (Path(__file__).parents[2] / "docs" / "reference" / "trends.md").read_text(encoding="utf-8")
-    assert all(f"`{column}`" in reference for column in (*names["intervals"], *names["data"].incidents()))
+    assert all(
+        f"`{column}`" in reference
+        for column in (*names["intervals"], *names["weeks"], *names["outages"], *names["data"].incidents())
+    )
 
 
 def test_the_command_fits_a_terminal_and_says_what_it_lacks(site: Path) -> None:

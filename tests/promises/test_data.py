@@ -22,6 +22,7 @@ from tests.promises.opening import (
     open_region,
     remote_write_receiver,
 )
+from tests.promises.past_uptime import assert_past_uptime
 from tests.promises.support import poll
 
 BEFORE: dict[str, Any] = json.loads(FACTS.read_text(encoding="utf-8"))
@@ -46,6 +47,7 @@ def test_an_upgrade_loses_nothing_and_tells_nobody_that_an_incident_is_over(tmp_
         "findings in ledger and history": [],
         "findings in the archive": [],
     }
+    assert_past_uptime(tmp_path, "bb358b5-state", BEFORE["at"])
 
 
 async def run_upgraded(folder: Path) -> dict[str, Any]:

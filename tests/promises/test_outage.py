@@ -14,6 +14,7 @@ import pytest
 
 from tests.promises.observation import Observations, observe_job_page, observe_outage
 from tests.promises.outage_stack import BACKUP, DOWN, outage_stack, ping, read_outage_facts, reopen_outage
+from tests.promises.past_uptime import assert_past_uptime
 from tests.promises.services_stack import ServicesStack, ledger_counts, running, unpack
 from tests.promises.support import RECORDS, poll, releases_with, restrict
 
@@ -29,6 +30,8 @@ OPEN = ("shop and blog", "music", "nightly")
 class Upgrade:
     """The facts before the upgrade, while the outages continue, and after they have ended."""
 
+    folder: Path
+    release: str
     before: dict[str, Any]
     during: dict[str, Any]
     after: dict[str, Any]
@@ -97,7 +100,7 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
         sent_after = about_pages(stack.site.messages, before)
         await observe_job_page(stack, observations)
     missing = {section: observations.missing(record, section) for section in record if section.startswith("outage ")}
-    return Upgrade(before, during, after, location, sent_during, sent_after, missing)
+    return Upgrade(folder, release, before, during, after, location, sent_during, sent_after, missing)
 
 
 @pytest.fixture(scope="module", params=RELEASES)
@@ -122,6 +125,10 @@ def assert_same_data(facts: dict[str, Any], before: dict[str, Any]) -> None:
 
 def test_the_data_is_intact(upgrade: Upgrade) -> None:
     assert_same_data(upgrade.during, upgrade.before)
+
+
+def test_the_past_has_an_uptime(upgrade: Upgrade) -> None:
+    assert_past_uptime(upgrade.folder, f"{upgrade.release}-outage", upgrade.before["stopped_at"])
 
 
 def test_the_incidents_continue_with_their_ids_and_acknowledgements(upgrade: Upgrade) -> None:

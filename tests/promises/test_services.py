@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.promises.observation import Observations, observe_services
+from tests.promises.past_uptime import assert_past_uptime
 from tests.promises.services_stack import ledger_counts, read_facts, reopen_state
 from tests.promises.support import RECORDS, releases_with, restrict
 
@@ -25,6 +26,8 @@ SETTLE_SECONDS = 15.0
 class Upgrade:
     """The facts before and after an upgrade, and what the upgraded stack showed when it was used afterwards."""
 
+    folder: Path
+    release: str
     record: dict[str, Any]
     before: dict[str, Any]
     after: dict[str, Any]
@@ -48,7 +51,9 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
         await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + SETTLE_SECONDS)
         after = await read_facts(stack, incident, before["counted_until"])
         sent = await asyncio.to_thread(lambda: list(folder.glob("sent/**/*.*")))
-        upgrade = Upgrade(record, before, after, list(stack.site.received["webhook"]), sent, Observations([record]))
+        upgrade = Upgrade(
+            folder, release, record, before, after, list(stack.site.received["webhook"]), sent, Observations([record])
+        )
         try:
             await observe_services(stack, upgrade.observations, incident)
         except AssertionError as error:  # fails only the tests that need the observations
@@ -114,6 +119,13 @@ def test_the_error_budgets_continue(upgrade: Upgrade) -> None:
     assert (after["shop"]["good"], after["music"]["bad"]) == (before["shop"]["good"], before["music"]["bad"])
     assert after["shop"]["bad"] > before["shop"]["bad"]
     assert after["music"]["good"] > before["music"]["good"]
+
+
+def test_the_past_has_an_uptime_and_the_open_outage_adds_to_it(upgrade: Upgrade) -> None:
+    past = assert_past_uptime(upgrade.folder, f"{upgrade.release}-services", upgrade.before["stopped_at"])
+    live = {row["name"]: row["downtime_seconds"] for row in upgrade.after["services"] if row["uptime_estimated"]}
+    assert (live["books"], live["music"]) == (0, past["music"])
+    assert SETTLE_SECONDS - 2 <= live["shop"] - past["shop"] < 180
 
 
 def test_no_response_field_is_missing(upgrade: Upgrade) -> None:

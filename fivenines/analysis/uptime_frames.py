@@ -1,0 +1,69 @@
+"""Turn the services' timelines into data frames (pure)."""
+
+from itertools import pairwise
+
+import pandas as pd
+
+from cfa.reports.period import Period
+from cfa.reports.summary import ObjectiveOf
+from cfa.services.book import UptimeBook
+from cfa.statistics.spans import Span
+from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
+
+UPTIME_COLUMNS = {
+    "uptime": "float64",
+    "uptime_verdict": "string",
+    "downtime_seconds": "float64",
+    "downtime_allowed_seconds": "float64",
+    "downtime_budget_remaining": "float64",
+    "watched_seconds": "float64",
+    "planned_seconds": "float64",
+    "planned_downtime_seconds": "float64",
+    "uptime_estimated": "bool",
+}
+DOWNTIME_COLUMNS = {
+    "service": "string",
+    "kind": "string",
+    "began_at": "time",
+    "ended_at": "time",
+    "downtime_seconds": "float64",
+    "planned_downtime_seconds": "float64",
+    "incident": "string",
+    "summary": "string",
+    "is_ongoing": "bool",
+}
+
+
+def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Span]:
+    """Split a time at the local days, weeks or months."""
+    if every is None:
+        return [(start, end)]
+    if every not in PERIOD_FORMATS:
+        raise ValueError(f"every cannot be {every!r}: choose from {', '.join(PERIOD_FORMATS)}")
+    edges, local = [start], Period.week_of(start, zone).local
+    while edges[-1] < end:
+        edges.append(min(end, Period.parse(local(edges[-1]).strftime(PERIOD_FORMATS[every]), zone).end))
+    return list(pairwise(edges))
+
+
+def uptime_frame(book: UptimeBook, steps: list[Span], objective_of: ObjectiveOf, zone: str) -> pd.DataFrame:
+    """Return a row for each service and step. A service that is not configured needs some watched time."""
+    rows = []
+    for service in book.services():
+        timeline, objective = book.timeline(service), objective_of("service", service)
+        for start, end in steps:
+            figures = timeline.uptime(start, end, objective)
+            if figures.watched_seconds or service in book.inventory.services:
+                rows.append([start, service, objective, *(getattr(figures, name) for name in UPTIME_COLUMNS)])
+    columns = {"start": "time", "service": "string", "objective": "float64"} | UPTIME_COLUMNS
+    return typed_frame(rows, columns, zone).sort_values(["start", "service"], ignore_index=True)
+
+
+def downtime_frame(book: UptimeBook, start: float, end: float, zone: str) -> pd.DataFrame:
+    """Return the rows that add up to each service's downtime, oldest first."""
+    rows = [
+        [getattr(row, name) for name in DOWNTIME_COLUMNS]
+        for service in book.services()
+        for row in book.timeline(service).rows(start, end)
+    ]
+    return typed_frame(rows, DOWNTIME_COLUMNS, zone).sort_values(["began_at", "service"], ignore_index=True)
