@@ -23,6 +23,7 @@ from fivenines.embedded.removed import with_removed
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.wire.ping import Ping
 from tests.worlds.processes import Process
+from tests.worlds.record import Downtime
 
 IDLE_TASKS = ("mitigator", "fire-drills", "weekly-report", "retention")
 """No world gives them work, and their polling would take a third of its time."""
@@ -128,6 +129,13 @@ class EngineProcess(Process):
             return await asyncio.wait_for(self._built.engine.pings.submit(job, ping), 1.0)
         except TimeoutError:
             return False
+
+    def downtime(self, service: str, epoch: float) -> Downtime:
+        """Return all of a service's downtime, with times from ``epoch``. A stopped engine gives what it last knew."""
+        book = self._built.api.services.uptime.book()
+        timeline, period = book.timeline(service), (book.record.since, book.at)
+        stretches = [(start - epoch, end - epoch, share) for start, end, share in timeline.stretches(*period)]
+        return Downtime(timeline.uptime(*period, 0.999).downtime_seconds or 0.0, stretches)
 
     async def incident(self, name: str) -> dict | None:
         """Return an incident as the console gets it."""

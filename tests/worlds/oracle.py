@@ -5,12 +5,14 @@
 3. There is no page for a muted service or a blip, and news is repeated only after a crash or a lost response.
 4. Nothing about one service prevents or delays a message about another. So every rule looks at one service.
 
-``evidence.py`` and ``probes.py`` have the rules about the requests that services receive.
+``evidence.py`` and ``probes.py`` have the rules about the requests that services receive, and ``downtime.py``
+those about the downtime that fivenines shows.
 """
 
 import re
 from collections.abc import Iterator
 
+from tests.worlds.downtime import wrong_downtime
 from tests.worlds.evidence import unproven_recovery
 from tests.worlds.messages import Message
 from tests.worlds.owed import unpaid
@@ -28,7 +30,7 @@ def judge(record: Record) -> list[Violation]:
     """Return the broken promises, earliest first."""
     truth = Truth(record)
     violations = [Violation(record.world.seconds, "no_exception", error) for error in record.errors[:1]]
-    violations += [*unpaid(truth), *wrong_probes(truth)]
+    violations += [*unpaid(truth), *wrong_probes(truth), *wrong_downtime(truth)]
     for destination in record.world.destinations:
         for belief in truth.beliefs[destination.name]:
             if _is_paged_for(truth, destination, belief):

@@ -78,6 +78,8 @@ class _Run:
             async with asyncio.TaskGroup() as group:
                 tasks = [group.create_task(each) for each in work]
                 await self._until(self.world.seconds)
+                checked = [each.name for each in self.world.services if not each.is_job]
+                self.record.downtime = {name: self._engine.downtime(name, EPOCH) for name in checked}
                 for task in tasks:
                     task.cancel()
             await self._installation.shut_down()

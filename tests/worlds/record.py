@@ -48,6 +48,16 @@ class Act(NamedTuple):
     edited: str = ""
 
 
+class Downtime(NamedTuple):
+    """A service's downtime as the engine shows it. Each stretch has a start, an end and the share that failed.
+
+    The times count from the world's start, but follow the steps of its clock.
+    """
+
+    seconds: float
+    stretches: list[tuple[float, float, float]]
+
+
 @dataclass
 class Record:
     """Everything that the oracle may know. ``errors`` are the exceptions that fivenines raised or logged."""
@@ -57,3 +67,4 @@ class Record:
     acts: list[Act] = field(default_factory=list)
     hits: list[Hit] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
+    downtime: dict[str, Downtime] = field(default_factory=dict)

@@ -9,6 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from tests.worlds.generate import generate
+from tests.worlds.healthy_twins import changed_downtime, flapping_world
 from tests.worlds.oracle import Violation, judge
 from tests.worlds.play import play
 from tests.worlds.stories import Judge, shrink, tell
@@ -25,6 +26,7 @@ class Trial(NamedTuple):
 
 
 PROMISES, TWINS = Trial(generate, judge), Trial(reloaded_world, differences, " --twins")
+HEALTHY_TWINS = Trial(flapping_world, changed_downtime, " --healthy-twins")
 
 
 def search(

@@ -44,6 +44,9 @@ class Services:
     async def _respond(self, request: str) -> Response:
         revision = re.search(r"X-Revision: (\d+)", request, re.IGNORECASE)
         service, _, extra = request.split()[1].removeprefix("/").partition("/")
+        if extra == "healthy":
+            await asyncio.sleep(RESPONSE_SECONDS)
+            return Response(STATUSES["ok"], {})
         at, location = self._now(), PROCESS.get()
         answer = self._answer(service, at, location, is_extra=bool(extra))
         self._record.hits.append(Hit(at, service, location, answer, bool(extra), int(revision[1]) if revision else 0))

@@ -1,12 +1,12 @@
-"""The worlds find faults that are planted in triage, delivery, votes, retries and reloads."""
+"""The worlds find faults that are planted in triage, delivery, votes, retries, reloads and downtime."""
 
 import pytest
 
-from tests.worlds import planted_evidence
+from tests.worlds import planted_downtime, planted_evidence
 from tests.worlds.planted import FAULTS, Fault, planted
 from tests.worlds.play import play
 
-ALL_FAULTS = FAULTS | planted_evidence.FAULTS
+ALL_FAULTS = FAULTS | planted_evidence.FAULTS | planted_downtime.FAULTS
 SEEDS = range(300)
 
 

@@ -8,8 +8,10 @@ from pathlib import Path
 import pytest
 
 from tests.worlds.generate import generate
+from tests.worlds.oracle import judge
 from tests.worlds.play import play
-from tests.worlds.search import PROMISES, TWINS, search, story
+from tests.worlds.search import HEALTHY_TWINS, PROMISES, TWINS, search, story
+from tests.worlds.world import Destination, Event, Service, World
 
 
 def assert_promises_hold(seeds: range, trial=PROMISES, **limits) -> None:
@@ -27,7 +29,7 @@ def test_a_few_seeds(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [190, 233, 373, 593, 776, 783])
+@pytest.mark.parametrize("seed", [190, 233, 373, 593, 776, 783, 1050])
 def test_seeds_that_once_broke_a_promise(seed):
     assert_promises_hold(range(seed, seed + 1))
 
@@ -36,6 +38,18 @@ def test_seeds_that_once_broke_a_promise(seed):
 @pytest.mark.parametrize("seed", [98, 112])
 def test_twins_that_once_differed(seed):
     assert_promises_hold(range(seed, seed + 1), TWINS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [1, 31, 92])
+def test_downtime_from_the_spools_of_several_locations(seed):
+    assert list(search(range(seed, seed + 1), HEALTHY_TWINS)) == [(seed, [])]
+
+
+@pytest.mark.slow
+def test_what_a_location_saw_healthy_stays_so_after_its_death():
+    events = Event(20, "cut", "oak", 80), Event(60, "kill", "az2", 100)
+    assert judge(play(World((Service("oak"),), (Destination("chat"),), events, 120, locations=2))) == []
 
 
 def test_reloads_of_other_services_change_nothing():
@@ -56,6 +70,11 @@ def test_two_thousand_seeds():
 @pytest.mark.proof
 def test_two_hundred_twins():
     assert_promises_hold(range(200), TWINS, jobs=2)
+
+
+@pytest.mark.proof
+def test_a_hundred_flapping_services_with_further_healthy_checks():
+    assert_promises_hold(range(100), HEALTHY_TWINS, jobs=2)
 
 
 @pytest.mark.slow

@@ -17,6 +17,7 @@ class Service:
     """A service with a check and perhaps an extra one, or a job that runs ``every`` so many seconds.
 
     None is the default of ``page_after``, ``retries`` and ``quorum``. A job with ``run_seconds`` reports its starts.
+    ``healthy_every`` is the interval of a further check, which never fails and whose requests are not recorded.
     """
 
     name: str
@@ -34,6 +35,7 @@ class Service:
     has_extra_check: bool = False
     run_seconds: int = 0
     has_run_ids: bool = False
+    healthy_every: int | None = None
 
     @property
     def retry_limit(self) -> int | None:
@@ -212,6 +214,7 @@ def _service_settings(service: Service, revision: int) -> dict:
     options |= {"headers": {"X-Revision": str(revision)}} if revision else {}
     urls = [url, f"{url}/extra"] if service.has_extra_check else [url]
     checks = [{"post" if service.writes else "get": each} | options for each in urls]
+    checks += [{"get": f"{url}/healthy", "every": f"{service.healthy_every}s"}] if service.healthy_every else []
     settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}
     settings |= {"quorum": service.quorum} if service.quorum else {}
     return settings | {"checks": checks, "every": f"{service.every}s", "within": f"{service.within}s"}
