@@ -32,7 +32,7 @@ defaults:
 services: {}
 # Where to send pages and tickets, e.g. {mail: ops@example.org}. Shorthand for cfa.destinations.
 notify: []
-# The weekly report (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
+# A weekly or monthly report, or a list of them (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
 report: null
 # Scheduled backups (docs/reference/backup.md), e.g. {to: /var/backups/fivenines, every: 24h, keep: 14}.
 backup: null
@@ -408,6 +408,8 @@ cfa:
   fire_drill: null
   # Derived from the top-level `report`.
   report: null
+  # Derived from the top-level `report` if that is a list.
+  reports: []
   # The other alarm engine of an active and standby pair; null: no pair.
   pair: null
   # File with the token for acknowledging, resolving and silencing; null: only programs on this machine may.
@@ -444,6 +446,8 @@ console:
   show_drills: false
   # The heading of /status, the page for your customers.
   status_title: Service status
+  # The logo of /status: a PNG, JPEG, WebP or SVG file of up to 1 MB.
+  status_logo_file: null
   # The services that /status shows, without a login; empty: all services, behind the login if there is one.
   public_services: []
 
