@@ -44,7 +44,7 @@ class ReportsApi:
         wanted, scheduled = request.match_info.get("id"), {each.id: each for each in self._config.all_reports}
         if (report := scheduled.get(wanted) if wanted else self._config.default_report) is None:
             raise web.HTTPNotFound(
-                text="the running configuration has no such report: apply it with `fivenines reload`"
+                text="the running configuration has no such report: apply it with `fivenines config reload`"
             )
         try:
             period = Period.parse(request.query.get("week", ""), report.time_zone)

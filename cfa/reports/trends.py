@@ -61,9 +61,7 @@ def build_trends(
         )
     if book is not None:
         timed = rows.keys() & book.services()
-        services = [
-            with_uptime(each, book, weeks, counts.until) if each.service in timed else each for each in services
-        ]
+        services = [with_uptime(one, book, weeks, counts.until) if one.service in timed else one for one in services]
     return Trends(
         start=weeks[0].start,
         until=counts.until,

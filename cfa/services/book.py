@@ -13,7 +13,7 @@ from cfa.incidents.silence import matches
 from cfa.services.estimate import CHECKS, TABLE_PROBES, IntervalShares, LedgerShares
 from cfa.services.planned import PlannedWork, planned_work
 from cfa.services.uptime import Timeline
-from cfa.statistics.spans import Span, clip, intersect, subtract, union
+from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -121,12 +121,23 @@ class UptimeBook:
         return Timeline(service, recorded, self._outages(service), shares, planned)
 
     def has_outage(self, service: str, start: float, end: float) -> bool:
-        """Return whether recorded downtime lies in this time."""
+        """Return whether an outage is on record for a part of this time that would otherwise be estimated."""
         if service not in self._down:  # a start is rounded, perhaps into the next interval
+            spans = union(each[:2] for outage in self._outages(service) for each in outage.stretches)
             self._down[service] = union(
-                (each.start - 0.5, each.end) for outage in self._outages(service) for each in outage.stretches
+                (since - 0.5, until) for since, until in subtract(spans, self._running) if until - since > 1
             )
         return bool(clip(self._down[service], start, end))
+
+    def unexplained_share(self, service: str, counted: Stretch) -> float:
+        """Return the failed share of the unrecorded part of a ledger's interval, such as the one with an upgrade."""
+        running = clip(self._running, counted.start, counted.end)
+        seconds = min(counted.end, self.at) - counted.start - length(running)
+        if seconds <= 0 or self.has_outage(service, counted.start, counted.end):
+            return 0.0
+        stretches = (each for outage in (self._outages(service) if running else ()) for each in outage.stretches)
+        recorded = sum(length(clip(running, start, end)) * share for start, end, share in stretches)
+        return min(1.0, max(0.0, counted.seconds - recorded) / seconds)
 
     def unrecorded(self, start: float, end: float) -> list[Span]:
         """Return the ledger's intervals in this time whose results the engine has not recorded."""

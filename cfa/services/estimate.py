@@ -145,8 +145,8 @@ class LedgerShares:
         seconds = min((each.interval_seconds for each in checks if check in (None, each.id)), default=1.0)
         return ceil(seconds / INTERVAL_SECONDS) * INTERVAL_SECONDS
 
-    def add_checks(self, totals: Totals, services: set[str], is_recorded: Callable[[str, float, float], bool]) -> None:
-        """Estimate the shares of these services from totals by check, except where an outage is on record."""
+    def add_checks(self, totals: Totals, services: set[str], unexplained: Callable[[str, Stretch], float]) -> None:
+        """Estimate the shares of these services from totals by check, as far as the record leaves them ``unexplained``."""
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
             if is_check(key.operation) and not (key.recused or key.excluded) and self._service_of(key) in services:
@@ -159,9 +159,9 @@ class LedgerShares:
             settings = known.checks.get(check) if known else None
             probe_seconds = settings.interval_seconds / settings.address_count if settings else step
             failures = [
-                (at, share)
+                (at, rest)
                 for start, share in _shares_at_quorum(own, step, probe_seconds, known.quorum if known else None)
-                if not is_recorded(service, start, start + step)
+                if (rest := unexplained(service, Stretch(start, start + step, share)))
                 for at in range(start, start + step, INTERVAL_SECONDS)
             ]
             if failures:

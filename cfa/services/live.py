@@ -4,6 +4,7 @@ import asyncio
 import logging
 import time
 from collections.abc import Sequence
+from copy import deepcopy
 from math import inf
 
 import msgspec
@@ -54,9 +55,11 @@ class LiveUptime:
     async def record(self, since: float) -> UptimeRecord:
         """Return a copy of the record from any time on, for a report."""
         await self._read_journal()
-        stored = await self._store.run(self._store.outages, since)
+        is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
+        stored = () if is_in_memory else await self._store.run(self._store.outages, since)
         record = self._record(since, self._engine.now()).with_outages(stored)
-        return msgspec.msgpack.decode(msgspec.msgpack.encode(record), type=UptimeRecord)
+        outages = {service: dict(by_id) for service, by_id in record.outages.items()}
+        return msgspec.structs.replace(record, outages=outages, watched=deepcopy(record.watched))
 
     def _record(self, since: float, at: float) -> UptimeRecord:
         windows = excluded_windows(self.maintenance.windows(since, at), self._engine.config.region)

@@ -48,7 +48,7 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
     failing = [(service, at) for service, at in failing if not book.has_outage(service, at, at + INTERVAL_SECONDS)]
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")) if failing else ():
         if services := {service for service, at in failing if since <= at < until}:
-            book.shares.add_checks(await ledger.totals("checks", since, until), services, book.has_outage)
+            book.shares.add_checks(await ledger.totals("checks", since, until), services, book.unexplained_share)
 
 
 async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:

@@ -7,6 +7,7 @@ neither planned work nor unwatched time counts. Uptime is 1 − downtime ÷ watc
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Literal, NamedTuple
 
 from cfa.detectors.checks.record import RecordedOutage
@@ -90,8 +91,10 @@ class Timeline:
             excluded = union([*self.planned, *own]) if own else self.planned
             for start, end, share in outage.stretches:
                 seen = clip(self.watched, start, end)
-                unplanned += [_Piece(Stretch(*span, share), outage, False) for span in subtract(seen, excluded)]
-                planned += [_Piece(Stretch(*span, share), outage, True) for span in intersect(seen, excluded)]
+                if excluded:
+                    planned += [_Piece(Stretch(*span, share), outage, True) for span in intersect(seen, excluded)]
+                    seen = subtract(seen, excluded)
+                unplanned += [_Piece(Stretch(*span, share), outage, False) for span in seen]
         counted = _without_overlaps(unplanned)
         taken = [piece.stretch[:2] for piece in counted]
         for stretch, outage, _ in _without_overlaps(planned):
@@ -172,4 +175,6 @@ class Timeline:
 
 
 def _without_overlaps(pieces: Sequence[_Piece]) -> list[_Piece]:
+    if all(before.stretch.end <= after.stretch.start for before, after in pairwise(pieces)):
+        return list(pieces)
     return [_Piece(part, *pieces[index][1:]) for index, part in worst_of([piece.stretch for piece in pieces])]

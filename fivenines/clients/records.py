@@ -30,6 +30,7 @@ from collector.history.store import HistoryStore
 from collector.ledger.file import database_path
 from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.clients.running import running_in
 from fivenines.config import Config
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.renames import Renames
@@ -143,6 +144,9 @@ class Records:
         if self.incidents is None:
             return UptimeRecord()
         if isinstance(self.incidents, Path):
+            if running := running_in(self.incidents.parent.parent):  # its file is up to two minutes behind
+                with contextlib.suppress(OSError):
+                    return await fetch_record(running.url, since, AlarmEngineClient.from_config(self.config).headers)
             return await asyncio.to_thread(read_record, self.incidents, self.config.region, since, now)
         return await fetch_record(self.incidents, since, AlarmEngineClient.from_config(self.config).headers)
 

@@ -35,13 +35,22 @@ def find_running(path: Path | None) -> Running | None:
         # A wrong guess does no harm, because the note names its file.
         written = _STATE_DIR.search(path.read_text(encoding="utf-8"))
         state_dir = Path(written[1].strip()).expanduser() if written else DEFAULT_STATE_DIR
+        running = running_in(state_dir)
+        return running if running and path.samefile(running.config_file) else None  # a link may have been swapped
+    except (OSError, ValueError, RuntimeError):
+        return None
+
+
+def running_in(state_dir: Path) -> Running | None:
+    """Return the ``up`` that runs with this state directory, and not with one that it was copied from; or None."""
+    try:
         running = msgspec.json.decode((state_dir / RUNNING).read_bytes(), type=Running)
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
         os.kill(running.pid, 0)
-        is_same_file = path.samefile(running.config_file)  # a link may have been swapped since the start
-    except (OSError, ValueError, RuntimeError, msgspec.DecodeError):
+        is_here = state_dir.samefile(running.state_dir or state_dir)
+    except (OSError, msgspec.DecodeError):
         return None
-    return running if holder.pid == running.pid and is_same_file else None
+    return running if holder.pid == running.pid and is_here else None
 
 
 class _LockHolder(msgspec.Struct):

@@ -126,16 +126,19 @@ class CheckDetector:
             monitor.record_failure(subject, _to_failure(subject, observation, host, at, is_planned=is_planned), at)
 
     def _group(self, at: float) -> list[IncidentEvent]:
-        ended = []
+        ended, late = [], []
         for name in sorted(self._active):
             monitor = self._active[name]
             ended += monitor.ended
-            monitor.ended = []
+            late += monitor.votes.late_downtime
+            monitor.ended, monitor.votes.late_downtime = [], []
             if monitor.is_quiet:
                 del self._active[name]
         events = self.groups.evaluate(self._alerts(), ended, at)
         for outage in self._outages(ended):
             self.recorder.record_outage(outage)
+        for outage in self._outages(late):
+            self.recorder.record_late(outage, self._outages(self.monitor(outage.service).alerts))
         return events
 
     def _outages(self, alerts: list[Alert]) -> list[RecordedOutage]:

@@ -61,9 +61,9 @@ class DowntimeMeter(msgspec.Struct):
         self, check: str, targets: Mapping[str, Target], counted: Target, timing: Timing, min_seconds: float
     ) -> None:
         """Apply the votes on a check, whose target ``counted`` may have changed. Shorter failures are left to samples."""
-        addresses = [address for address, target in targets.items() if target.is_down]
+        addresses = [address for address, target in targets.items() if target.adds_downtime]
         failed_at = max((vote.failed_at for each in addresses for vote in targets[each].votes.values()), default=0.0)
-        at = began_at = float(round(counted.down_from if counted.is_down else counted.up_since or failed_at))
+        at = began_at = float(round(_changed_at(counted, timing)))
         if down := self.down.get(check):
             down.share = _share(down, targets)
             if addresses == down.addresses and down.is_known_at(failed_at):
@@ -73,7 +73,7 @@ class DowntimeMeter(msgspec.Struct):
             if at - began_at >= min_seconds:
                 self.add(down.until(at))
             del self.down[check]
-        if addresses and (down or counted.is_down):
+        if addresses and (down or counted.adds_downtime):
             known_until = failed_at + timing.overdue_seconds
             down = self.down[check] = DownCheck(
                 addresses=addresses, since=at, began_at=began_at, known_until=known_until
@@ -100,6 +100,17 @@ class DowntimeMeter(msgspec.Struct):
         """Return the downtime up to ``at``, in order and without overlaps."""
         parts = worst_of([*self.ended, *(down.until(at) for down in self.down.values())])
         return tuple(Stretch(start, min(end, at), share) for _, (start, end, share) in parts if start < at)
+
+
+def _changed_at(target: Target, timing: Timing) -> float:
+    """Return when a target's downtime began, or else when it ended."""
+    if not target.adds_downtime:  # one location's spool may be far ahead of the others'
+        return min(
+            target.up_since or target.down_until, target.down_until + timing.interval_seconds + timing.timeout_seconds
+        )
+    if target.voters < len(target.votes):  # a good result stays true after its location has fallen silent
+        return max([target.down_from, *(vote.good_at for vote in target.votes.values() if vote.is_up)])
+    return target.down_from
 
 
 def _share(down: DownCheck, targets: Mapping[str, Target]) -> float:

@@ -87,6 +87,7 @@ class LateResults(msgspec.Struct):
 
     runs: list[FailureRun] = []
     arrived_at: float = 0.0
+    recorded: list[tuple[float, float]] = []
 
     def add_failure(self, failure: Failure, results: ServiceResults, now: float, *, is_late: bool) -> None:
         """Add a failure that ``results`` has recorded to its run. Only a late one starts a run."""
@@ -128,8 +129,13 @@ class LateResults(msgspec.Struct):
         kept: list[FailureRun] = []
         for outage in self.outages(votes.results, votes.service.quorum):
             is_known = outage.is_known(votes, alert, now)
+            reason, span = BLIP if outage.is_blip(votes, now) else LEARNED_LATE, (outage.started_at, outage.ended_at)
+            if is_known and span not in self.recorded:  # the live results may have shown only a part of it
+                self.recorded.append(span)
+                seen = outage if outage.ended_at < inf else outage._replace(ended_at=outage.proven_until)
+                votes.late_downtime.append(seen.as_alert(votes, reason))
             if not is_known and outage.ended_at < inf:
-                yield outage.as_alert(votes, BLIP if outage.is_blip(votes, now) else LEARNED_LATE)
+                yield outage.as_alert(votes, reason)
             elif not is_known or now - self.arrived_at < HINDSIGHT_SECONDS:
                 kept += [run for run in outage.runs if run not in kept]
         self.runs = kept
@@ -160,10 +166,11 @@ class LateResults(msgspec.Struct):
 
 
 def _punctual_runs(key: TargetKey, target: Target, late: Sequence[FailureRun]) -> Iterator[FailureRun]:
-    """Yield the latest run of each location whose results arrived on time."""
+    """Yield the latest run of each location whose results arrived on time. A gap in its results ends it."""
     for location, vote in target.votes.items():
         if vote.failed_at and all(run.location != location for run in late):
-            yield FailureRun(key, location, vote.failing_since, vote.failed_at, vote.up_since if vote.is_up else inf)
+            up_at = vote.failed_at if vote.resumed_at > vote.failed_at else vote.up_since if vote.is_up else inf
+            yield FailureRun(key, location, vote.failing_since, vote.failed_at, up_at)
 
 
 def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Iterator[LateOutage]:

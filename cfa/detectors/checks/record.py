@@ -8,7 +8,7 @@ import msgspec
 from cfa.config.policy import BLIND_SECONDS
 from cfa.detectors.checks.results import UNLISTED_CHECK
 from cfa.detectors.checks.target import GRACE_SECONDS
-from cfa.statistics.spans import Span, Stretch, clip, insert, length
+from cfa.statistics.spans import Span, Stretch, clip, insert, length, subtract, union
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import CutOff
@@ -96,6 +96,18 @@ class UptimeRecorder:
         """Add or replace an outage that has ended."""
         self.load([outage])
         self._unsaved.append(outage)
+
+    def record_late(self, late: RecordedOutage, open_outages: Iterable[RecordedOutage]) -> None:
+        """Add the part of an outage from late results that is not on record, under the incident that overlaps it."""
+        known = (*open_outages, *self.outages.get(late.service, {}).values())
+        overlapping = [each for each in known if each.started_at <= late.ended_at and late.started_at <= each.ended_at]
+        for start, end, share in late.stretches:
+            covered = union(each[:2] for outage in overlapping for each in outage.stretches if each.share >= share)
+            if new := tuple(Stretch(*span, share) for span in subtract([(start, end)], covered)):
+                incident = next((each.incident for each in overlapping), None)
+                self.record_outage(
+                    msgspec.structs.replace(late, id=f"{late.id} {new[0].start}", stretches=new, incident=incident)
+                )
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

@@ -147,6 +147,12 @@ class Target(msgspec.Struct, array_like=True):
     voters: int = 0
     check_successes: int = 0
     is_confirmed_up: bool = False
+    is_outvoted: bool = False
+
+    @property
+    def adds_downtime(self) -> bool:
+        """True while it is down, unless enough locations reach it that never saw it fail, and so cannot end its alert."""
+        return self.is_down and not self.is_outvoted
 
     @property
     def last_at(self) -> float:
@@ -202,10 +208,11 @@ class Target(msgspec.Struct, array_like=True):
         needed_up = max(1, len(votes) - needed_down + 1)
         down = [vote for vote in votes.values() if vote.is_down]
         up = {location: vote for location, vote in votes.items() if vote.is_up}
+        self.is_outvoted = len(up) >= needed_up
         if len(down) >= needed_down:
             if downtime := _proven_downtime(down, needed_down):
                 self.is_down, (self.down_from, self.down_until) = True, downtime
-        elif len(up) >= needed_up and (not self.is_down or self._can_end_outage(up.values())):
+        elif self.is_outvoted and (not self.is_down or self._can_end_outage(up.values())):
             enough_since = sorted(vote.up_since for vote in up.values())[needed_up - 1]
             recovered = [vote.up_since for vote in up.values() if vote.failed_at >= self.down_from]
             self.is_down, self.up_since = False, max(enough_since, min(recovered, default=0.0))

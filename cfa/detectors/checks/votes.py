@@ -54,15 +54,19 @@ class VotesState(msgspec.Struct, array_like=True):
 
 
 class ServiceVotes:
-    """The evidence about one service. ``suspects`` are the targets with recent failures; only they need counting."""
+    """The evidence about one service. ``suspects`` are the targets with recent failures; only they need counting.
 
-    __slots__ = ("environment", "history", "recent_failures", "results", "service", "suspects")
+    ``late_downtime`` holds outages from late results that need no message, until the detector has recorded them.
+    """
+
+    __slots__ = ("environment", "history", "late_downtime", "recent_failures", "results", "service", "suspects")
 
     def __init__(self, service: MonitoredService, environment: Environment, state: VotesState) -> None:
         self.service, self.environment = service, environment
         self.results = ServiceResults(service, state.checks)
         self.history, self.recent_failures = state.history, state.recent_failures
         self.suspects = self.targets(state.suspects)
+        self.late_downtime: list[Alert] = []
 
     def stored(self) -> VotesState:
         """Return the state to store in a snapshot."""

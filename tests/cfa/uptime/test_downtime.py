@@ -175,3 +175,11 @@ def test_endless_flapping_takes_bounded_room_and_keeps_its_sum():
         meter.add(Stretch(30.0 * number, 30.0 * number + 7))
     assert len(meter.ended) <= MAX_STRETCHES
     assert sum(each.seconds for each in meter.stretches(1e6)) == pytest.approx(14_000)
+
+
+def test_a_broken_path_counts_only_while_no_other_location_reports():
+    story = Story({"shop": {}}, locations=THREE[:2])
+    for locations in (THREE[:2], THREE[:1], THREE[:2]):
+        story.locations = locations
+        story.run(50, lambda probe: probe.location == "az1")
+    assert figures(story).downtime_seconds == pytest.approx(50, abs=2)
