@@ -2,7 +2,7 @@
 
 A renamed service takes over everything that the detectors hold, so that its incident stays open and nobody is paged
 again. If the new name has been monitored already, it keeps its own alerts, and the former name's end as those of a
-removed service do. The counts of probes, the silences and the maintenance windows move in both cases.
+removed service do. Counts of probes, watched time, silences and maintenance windows move in both cases.
 """
 
 from typing import Any
@@ -10,6 +10,7 @@ from typing import Any
 from cfa.incidents.renaming import with_current_names
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.packing import pack, unpack
+from cfa.statistics.spans import union
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import service_of
 
@@ -26,6 +27,11 @@ def rename_services(state: State, renames: Renames) -> State:
         state = with_current_names(state, successions)
         _rename_detector_keys(state, successions)
     state["desk"]["mutes"] = with_current_names(state["desk"]["mutes"], renames)
+    watched = state["checks"].get("watched", {}).get("services", {})
+    for former in watched.keys() & renames.current.keys():
+        watched[renames.name(former)] = union(
+            map(tuple, (*watched.pop(former), *watched.get(renames.name(former), ())))
+        )
     _rename_paths(state["cube"]["paths"], renames)
     if duplicates := _rename_scopes(state["cube"]["nodes"], renames):
         state["windows"] = _move_counts(state["windows"], duplicates)

@@ -74,6 +74,9 @@ class UptimeBook:
         for work in self.planned:
             self._planned.setdefault(work.scope.get("service", "*"), []).append(work)
         self._running = clip(record.watched.running, record.since, ceil(at))
+        last = record.watched.estimated_until
+        self._known = union([*self._running, (last, interval_of(last) + INTERVAL_SECONDS)])
+        """The times that need no estimate. The ledger's interval with an upgrade has no other results after it."""
         self._down: dict[str, list[Span]] = {}
 
     def services(self) -> list[str]:
@@ -112,7 +115,7 @@ class UptimeBook:
         if counts := sources.get(source):
             counted, taken = (
                 clip(counts.watched, self.record.since, self.at),
-                self._running if source == CHECKS else recorded,
+                self._known if source == CHECKS else recorded,
             )
             shares = IntervalShares(subtract(counted, taken) if taken else counted, counts.failures, source == CHECKS)
         planned = [
@@ -125,13 +128,13 @@ class UptimeBook:
         if service not in self._down:  # a start is rounded, perhaps into the next interval
             spans = union(each[:2] for outage in self._outages(service) for each in outage.stretches)
             self._down[service] = union(
-                (since - 0.5, until) for since, until in subtract(spans, self._running) if until - since > 1
+                (since - 0.5, until) for since, until in subtract(spans, self._known) if until - since > 1
             )
         return bool(clip(self._down[service], start, end))
 
     def unexplained_share(self, service: str, counted: Stretch) -> float:
         """Return the failed share of the unrecorded part of a ledger's interval, such as the one with an upgrade."""
-        running = clip(self._running, counted.start, counted.end)
+        running = clip(self._known, counted.start, counted.end)
         seconds = min(counted.end, self.at) - counted.start - length(running)
         if seconds <= 0 or self.has_outage(service, counted.start, counted.end):
             return 0.0

@@ -26,6 +26,7 @@ def rename_stored_services(path: Path, renames: Renames) -> None:
                 database.execute("UPDATE OR IGNORE jobs SET service = ? WHERE service = ?", (current, former))
                 _rename_in_bodies(database, "incidents", "id", former, renames)
                 _rename_in_bodies(database, "actions", "number", former, renames)
+                _rename_in_bodies(database, "outages", "id", former, renames)
     except (sqlite3.Error, msgspec.DecodeError) as error:
         logger.warning("past incidents keep the former names of their services for now: %s", error)
 
