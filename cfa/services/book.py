@@ -124,22 +124,20 @@ class UptimeBook:
         return Timeline(service, recorded, self._outages(service), shares, planned)
 
     def has_outage(self, service: str, start: float, end: float) -> bool:
-        """Return whether an outage is on record for a part of this time that would otherwise be estimated."""
+        """Return whether an outage is on record in this time although the watched time is not."""
         if service not in self._down:  # a start is rounded, perhaps into the next interval
-            spans = union(each[:2] for outage in self._outages(service) for each in outage.stretches)
-            self._down[service] = union(
-                (since - 0.5, until) for since, until in subtract(spans, self._known) if until - since > 1
-            )
+            spans = ((each.start - 0.5, each.end) for outage in self._outages(service) for each in outage.stretches)
+            self._down[service] = union(span for span in spans if not clip(self._running, *span))
         return bool(clip(self._down[service], start, end))
 
     def unexplained_share(self, service: str, counted: Stretch) -> float:
         """Return the failed share of the unrecorded part of a ledger's interval, such as the one with an upgrade."""
-        running = clip(self._known, counted.start, counted.end)
-        seconds = min(counted.end, self.at) - counted.start - length(running)
-        if seconds <= 0 or self.has_outage(service, counted.start, counted.end):
+        start, end, _ = counted
+        seconds = length(subtract([(start, min(end, self.at))], self._known))
+        if not seconds or self.has_outage(service, start, end):
             return 0.0
-        stretches = (each for outage in (self._outages(service) if running else ()) for each in outage.stretches)
-        recorded = sum(length(clip(running, start, end)) * share for start, end, share in stretches)
+        stretches = (each for outage in self._outages(service) if outage.started_at < end for each in outage.stretches)
+        recorded = sum(max(0.0, min(end, until) - max(start, since)) * share for since, until, share in stretches)
         return min(1.0, max(0.0, counted.seconds - recorded) / seconds)
 
     def unrecorded(self, start: float, end: float) -> list[Span]:
