@@ -196,7 +196,7 @@ class AffectedService:
     ``returns`` is set if this failure came back under the flapping rule, and ``end_reason`` once it has ended.
     ``failures`` and ``attempts`` count its own probes. Triage adds ``acknowledged_by``.
     ``recovered_at`` is set while it works again, but stays ``failing`` to absorb flapping. ``downtime_seconds`` is that
-    of its latest failure, planned work included; it is None for a location's ticket, and in older records.
+    of the current episode, planned work included; it is None for a location's ticket, and in older records.
     """
 
     service: str

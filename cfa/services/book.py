@@ -72,12 +72,14 @@ class UptimeBook:
         self.planned = planned_work(record.windows, exclusions, inventory.renames, at)
         self._planned: dict[str, list[PlannedWork]] = {}
         for work in self.planned:
-            self._planned.setdefault(work.scope.get("service", "*"), []).append(work)
+            part = {key: value for key, value in work.scope.items() if key != "service"}
+            self._planned.setdefault(work.scope.get("service", "*"), []).append(
+                msgspec.structs.replace(work, scope=part)
+            )
         self._running = clip(record.watched.running, record.since, ceil(at))
         last = record.watched.estimated_until
         self._known = union([*self._running, (last, interval_of(last) + INTERVAL_SECONDS)])
         """The times that need no estimate. The ledger's interval with an upgrade has no other results after it."""
-        self._down: dict[str, list[Span]] = {}
 
     def services(self) -> list[str]:
         """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
@@ -119,26 +121,27 @@ class UptimeBook:
             )
             shares = IntervalShares(subtract(counted, taken) if taken else counted, counts.failures, source == CHECKS)
         planned = [
-            work for pattern, own in self._planned.items() if matches("service", pattern, service) for work in own
+            work
+            for pattern, own in self._planned.items()
+            if any(matches("service", pattern, name) for name in names)
+            for work in own
         ]
         return Timeline(service, recorded, self._outages(service), shares, planned)
 
-    def has_outage(self, service: str, start: float, end: float) -> bool:
-        """Return whether an outage is on record in this time although the watched time is not."""
-        if service not in self._down:  # a start is rounded, perhaps into the next interval
-            spans = ((each.start - 0.5, each.end) for outage in self._outages(service) for each in outage.stretches)
-            self._down[service] = union(span for span in spans if not clip(self._running, *span))
-        return bool(clip(self._down[service], start, end))
+    def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
+        """Return the share of a ledger's interval that failed beyond its recorded outages, in its unrecorded part.
 
-    def unexplained_share(self, service: str, counted: Stretch) -> float:
-        """Return the failed share of the unrecorded part of a ledger's interval, such as the one with an upgrade."""
+        Counts may differ from a recorded outage by a probe at each end, and its start is rounded.
+        """
         start, end, _ = counted
-        seconds = length(subtract([(start, min(end, self.at))], self._known))
-        if not seconds or self.has_outage(service, start, end):
-            return 0.0
         stretches = (each for outage in self._outages(service) if outage.started_at < end for each in outage.stretches)
-        recorded = sum(max(0.0, min(end, until) - max(start, since)) * share for since, until, share in stretches)
-        return min(1.0, max(0.0, counted.seconds - recorded) / seconds)
+        recorded = [
+            (min(end, until) - max(start, since)) * share
+            for since, until, share in stretches
+            if since <= end and start < until
+        ]
+        rest, seconds = counted.seconds - sum(recorded), length(subtract([(start, min(end, self.at))], self._known))
+        return min(1.0, rest / seconds) if seconds and rest > 2 * probe_seconds * len(recorded) else 0.0
 
     def unrecorded(self, start: float, end: float) -> list[Span]:
         """Return the ledger's intervals in this time whose results the engine has not recorded."""

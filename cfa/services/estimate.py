@@ -12,8 +12,8 @@ from math import ceil
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.services.counting import good_and_bad, is_counted
-from cfa.statistics.spans import Span, Stretch, clip, insert, intersect
+from cfa.services.counting import good_and_bad
+from cfa.statistics.spans import Span, Stretch, clip, insert, intersect, length, subtract
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import is_check, service_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -53,6 +53,16 @@ class IntervalShares:
             for since, until in intersect(spans, self.watched)
             for start, share in self._touching(since, until).T.tolist()
         ]
+
+    def outside(self, planned: Sequence[Span]) -> "IntervalShares":
+        """Return the shares of the unplanned time. An interval's failures are put down to its planned part first."""
+        failures = self.failures.copy()
+        for column in np.flatnonzero(np.isin(failures[0], np.ravel(planned) // INTERVAL_SECONDS * INTERVAL_SECONDS)):
+            start, share = failures[:, column]
+            seen = clip(self.watched, start, start + INTERVAL_SECONDS)
+            rest = length(subtract(seen, planned))
+            failures[1, column] = max(0.0, 1.0 - (1.0 - share) * length(seen) / rest) if rest else 0.0
+        return IntervalShares(subtract(self.watched, planned), failures[:, failures[1] > 0], self.is_estimate)
 
     def _touching(self, start: float, end: float) -> Floats:
         starts = self.failures[0]
@@ -130,11 +140,12 @@ class LedgerShares:
         return failing
 
     def _line_of(self, key: TotalKey, *, with_checks: bool) -> tuple[str, int] | None:
-        if is_check(key.operation):
-            return (self._service_of(key), CHECKS) if with_checks and is_counted(key) else None
-        if not (service := self._service_of(key)) or not is_counted(key) or (key.vantage, key.level) not in SOURCES:
+        service, source = self._service_of(key), (key.vantage, key.level)
+        if not service or key.recused or key.at_node or source not in SOURCES:
             return None
-        return service, TABLE_PROBES if key.vantage is Vantage.CANARY else SOURCES.index((key.vantage, key.level))
+        if _is_probe(key):
+            return (service, CHECKS) if with_checks else None
+        return service, TABLE_PROBES if key.vantage is Vantage.CANARY else SOURCES.index(source)
 
     def _service_of(self, key: TotalKey) -> str:
         return self._inventory.renames.name(service_of(key.table or "", key.operation) or "")
@@ -145,11 +156,13 @@ class LedgerShares:
         seconds = min((each.interval_seconds for each in checks if check in (None, each.id)), default=1.0)
         return ceil(seconds / INTERVAL_SECONDS) * INTERVAL_SECONDS
 
-    def add_checks(self, totals: Totals, services: set[str], unexplained: Callable[[str, Stretch], float]) -> None:
+    def add_checks(
+        self, totals: Totals, services: set[str], unexplained: Callable[[str, Stretch, float], float]
+    ) -> None:
         """Estimate the shares of these services from totals by check, as far as the record leaves them ``unexplained``."""
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
-            if is_check(key.operation) and not (key.recused or key.excluded) and self._service_of(key) in services:
+            if _is_probe(key) and not key.recused and self._service_of(key) in services:
                 keys_by_check[self._service_of(key), key.endpoint or ""].append(number)
         order = np.argsort(totals.key, kind="stable")
         firsts = np.searchsorted(totals.key[order], np.arange(len(totals.keys) + 1))
@@ -161,18 +174,28 @@ class LedgerShares:
             failures = [
                 (at, rest)
                 for start, share in _shares_at_quorum(own, step, probe_seconds, known.quorum if known else None)
-                if (rest := unexplained(service, Stretch(start, start + step, share)))
+                if (rest := unexplained(service, Stretch(start, start + step, share), probe_seconds))
                 for at in range(start, start + step, INTERVAL_SECONDS)
             ]
             if failures:
                 self._counts(service, CHECKS).chunks.append(np.array(failures).T)
 
 
+def _is_probe(key: TotalKey) -> bool:
+    """Return whether checks made these counts. A service's request counters have the same operation."""
+    return key.vantage is Vantage.CANARY and is_check(key.operation)
+
+
 def _grid(totals: Totals, rows: Ints, columns: Ints) -> tuple[Floats, Floats]:
     """Sum the good and the bad counts by row and column. There is room for a row for each key, and one more."""
     width, height = int(columns.max()) + 1, len(totals.keys) + 1
     cells = rows * width + columns
-    good, bad = (np.bincount(cells, counts, height * width).reshape(height, width) for counts in good_and_bad(totals))
+    succeeded, failed = good_and_bad(totals)
+    planned = failed * np.array([key.excluded for key in totals.keys])[totals.key]  # watched, but no downtime
+    good, bad = (
+        np.bincount(cells, counts, height * width).reshape(height, width)
+        for counts in (succeeded + planned, failed - planned)
+    )
     return good.astype(np.float64, copy=False), bad.astype(np.float64, copy=False)
 
 

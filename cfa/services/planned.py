@@ -23,11 +23,6 @@ class PlannedWork(msgspec.Struct, frozen=True):
     scope: dict[str, str]
     exclusion: int | None = None
 
-    @property
-    def is_partial(self) -> bool:
-        """True if it is limited to a zone, an address or a check."""
-        return not self.scope.keys() <= {"service"}
-
     def covers(self, scope: Mapping[str, str]) -> bool:
         """Return whether a failure's scope lies inside its own."""
         return all(key in scope and matches(key, value, scope[key]) for key, value in self.scope.items())

@@ -45,7 +45,6 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
         return
     start, end = int(tables.start.min()), int(tables.start.max()) + INTERVAL_SECONDS
     failing = book.shares.add_tables(tables, book.unrecorded(start, end))
-    failing = [(service, at) for service, at in failing if not book.has_outage(service, at, at + INTERVAL_SECONDS)]
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")) if failing else ():
         if services := {service for service, at in failing if since <= at < until}:
             book.shares.add_checks(await ledger.totals("checks", since, until), services, book.unexplained_share)

@@ -64,7 +64,10 @@ class _Piece(NamedTuple):
 
 
 class Timeline:
-    """One service's past. Outside the ``recorded`` times, the ledger's ``shares`` say what was watched and what failed."""
+    """One service's past. Outside the ``recorded`` times, the ledger's ``shares`` say what was watched and what failed.
+
+    ``planned`` is its own work, whose scope is empty unless it is limited to a zone, an address or a check.
+    """
 
     def __init__(
         self,
@@ -78,16 +81,16 @@ class Timeline:
         self.watched = (
             union([*recorded, *shares.watched]) if recorded and shares.watched else recorded or shares.watched
         )
-        self.planned = union((work.start, work.end) for work in planned if work.covers({"service": service}))
+        self.planned = union((work.start, work.end) for work in planned if not work.scope)
         """The times of excluded work on the whole service."""
-        self._pieces = self._cut(outages, [work for work in planned if work.is_partial]) if outages else []
+        self._unplanned = shares.outside(self.planned) if self.planned and shares.watched else shares
+        self._pieces = self._cut(outages, [work for work in planned if work.scope]) if outages else []
 
     def _cut(self, outages: Sequence[RecordedOutage], partial_work: Sequence[PlannedWork]) -> list[_Piece]:
         """Return the watched downtime in order. Where planned and other downtime overlap, the other counts."""
         unplanned, planned = list[_Piece](), list[_Piece]()
         for outage in outages:
-            scope = {**outage.scope, "service": self.service}
-            own = [(work.start, work.end) for work in partial_work if work.covers(scope)]
+            own = [(work.start, work.end) for work in partial_work if work.covers(outage.scope)]
             excluded = union([*self.planned, *own]) if own else self.planned
             for start, end, share in outage.stretches:
                 seen = clip(self.watched, start, end)
@@ -109,8 +112,8 @@ class Timeline:
 
     def _from_shares(self, start: float, end: float) -> tuple[float, float]:
         """Return the ledger's unplanned and planned downtime."""
-        planned = clip(self.planned, start, end)
-        return self._shares.seconds_in(subtract([(start, end)], planned)), self._shares.seconds_in(planned)
+        down = self._unplanned.seconds_in([(start, end)])
+        return down, max(0.0, self._shares.seconds_in([(start, end)]) - down) if self.planned else 0.0
 
     def uptime(self, start: float, end: float, objective: float) -> Uptime:
         """Return the figures of a period, which may end in the future."""
@@ -136,7 +139,7 @@ class Timeline:
     def stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unplanned downtime of a period, in order."""
         recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_planned]
-        return sorted([*recorded, *self._shares.stretches(subtract([(start, end)], self.planned))])
+        return sorted([*recorded, *self._unplanned.stretches([(start, end)])])
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the outages of a period in order, including those that were wholly planned."""

@@ -179,6 +179,7 @@ class Alert(msgspec.Struct, kw_only=True):
     end_reason: str = ""
     note: str = ""
     earlier: list[tuple[float, float]] = []
+    earlier_downtime: float = 0.0
 
     @property
     def key(self) -> str:
@@ -194,6 +195,10 @@ class Alert(msgspec.Struct, kw_only=True):
     def stretches(self, at: float) -> tuple[Stretch, ...]:
         """Return its downtime up to its recovery, or up to ``at``."""
         return self.downtime.stretches(float(round(self.ended_at or self.recovered_at or at)))
+
+    def downtime_seconds(self, at: float) -> float:
+        """Return its downtime together with that of the service's ``earlier`` alerts."""
+        return self.earlier_downtime + sum(stretch.seconds for stretch in self.stretches(at))
 
     def record_failing(self, since: float, until: float) -> None:
         """Record a time in which the service was down, or failed a part of its probes."""

@@ -157,7 +157,7 @@ class IncidentWriter:
             affected_service(alert),
             summary=_how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),
-            downtime_seconds=None if alert.location else sum(each.seconds for each in alert.stretches(self._now())),
+            downtime_seconds=None if alert.location else alert.downtime_seconds(self._now()),
             failures=counts.failures,
             attempts=counts.attempts,
             reason=example.reason if example else "",

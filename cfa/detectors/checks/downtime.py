@@ -108,9 +108,7 @@ def _changed_at(target: Target, timing: Timing) -> float:
         return min(
             target.up_since or target.down_until, target.down_until + timing.interval_seconds + timing.timeout_seconds
         )
-    if target.voters < len(target.votes):  # a good result stays true after its location has fallen silent
-        return max([target.down_from, *(vote.good_at for vote in target.votes.values() if vote.is_up)])
-    return target.down_from
+    return max(target.down_from, target.outvoted_until)
 
 
 def _share(down: DownCheck, targets: Mapping[str, Target]) -> float:

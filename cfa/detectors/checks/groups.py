@@ -354,6 +354,7 @@ def _add_members(group: Group, alerts: list[Alert], members: dict[str, list[Aler
         alert.incident_id = group.incident.id
         if previous := ended.pop(alert.service, None):
             alert.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or alert.started_at)]
+            alert.earlier_downtime = previous.downtime_seconds(alert.started_at)
             alert.counts.planned_failures += previous.counts.planned_failures  # the incident's cost includes both
     group.ended = list(ended.values())
     members.setdefault(group.incident.id, []).extend(alerts)

@@ -177,7 +177,11 @@ def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Ite
     """Yield an outage for each start of a run at which enough of the locations that were probing then failed."""
     for start in sorted({run.since for run in runs}):
         down = tuple(run for run in runs if run.since <= start < run.up_at)
-        probing = {name for name, vote in target.votes.items() if vote.resumed_at <= start <= vote.last_at}
+        probing = {
+            name
+            for name, vote in target.votes.items()
+            if vote.resumed_at <= start <= vote.last_at or start < vote.paused_at
+        }
         needed = locations_needed(len(probing | {run.location for run in down}), quorum)
         if len(down) >= needed and (proven_until := sorted(run.until for run in down)[-needed]) > start:
             yield LateOutage(start, proven_until, sorted(run.up_at for run in down)[-needed], down)

@@ -113,7 +113,7 @@ class ServiceResults:
         """Note who gives a vote's next result, and whether results were missing before it."""
         vote.host, gap = host, at - vote.last_at
         if gap > GRACE_SECONDS and gap > self.timing(check).overdue_seconds:
-            vote.resumed_at = at
+            vote.resumed_at, vote.paused_at = at, vote.good_at
 
     def _target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
         check = self.checks.get(subject.check)

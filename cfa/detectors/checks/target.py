@@ -46,8 +46,8 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     """One location's latest results for a target. A time of 0 means never.
 
     ``failing_since`` is the start of the latest run of failures, and ``up_since`` that of the latest run of successes.
-    The location has had results without a gap since ``resumed_at``. ``host`` gave the latest result, and ``hosts`` holds
-    each host's own results if the location has several.
+    The location has had results without a gap since ``resumed_at``, and last succeeded before that at ``paused_at``.
+    ``host`` gave the latest result, and ``hosts`` holds each host's own results if the location has several.
     """
 
     host: str
@@ -57,6 +57,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     up_since: float = 0.0
     resumed_at: float = 0.0
     hosts: "dict[str, Vote] | None" = None
+    paused_at: float = 0.0
 
     @property
     def last_at(self) -> float:
@@ -136,6 +137,7 @@ class Target(msgspec.Struct, array_like=True):
     ``up_since`` is None unless the target is up. ``voters`` is the number of locations whose vote holds.
     ``is_confirmed_up`` means that enough of them have a second good result, so that an alert may resolve.
     ``check_successes`` is the check's count of successes, at any address, when this target had its latest result.
+    ``is_outvoted`` means that enough locations have reached it during the failures, as last known at ``outvoted_until``.
     """
 
     zone: str | None = None
@@ -148,10 +150,11 @@ class Target(msgspec.Struct, array_like=True):
     check_successes: int = 0
     is_confirmed_up: bool = False
     is_outvoted: bool = False
+    outvoted_until: float = 0.0
 
     @property
     def adds_downtime(self) -> bool:
-        """True while it is down, unless enough locations reach it that never saw it fail, and so cannot end its alert."""
+        """True while it is down, unless that rests on a broken path: the others are silent, or cannot end the alert."""
         return self.is_down and not self.is_outvoted
 
     @property
@@ -209,9 +212,14 @@ class Target(msgspec.Struct, array_like=True):
         down = [vote for vote in votes.values() if vote.is_down]
         up = {location: vote for location, vote in votes.items() if vote.is_up}
         self.is_outvoted = len(up) >= needed_up
+        if self.is_outvoted:
+            self.outvoted_until = sorted(vote.good_at for vote in up.values())[-needed_up]
         if len(down) >= needed_down:
             if downtime := _proven_downtime(down, needed_down):
                 self.is_down, (self.down_from, self.down_until) = True, downtime
+                reaching = [vote for vote in self.votes.values() if vote.is_up and vote.good_at > self.down_from]
+                if len(down) < locations_needed(len(down) + len(reaching), quorum):
+                    self.is_outvoted, self.outvoted_until = True, self.down_until
         elif self.is_outvoted and (not self.is_down or self._can_end_outage(up.values())):
             enough_since = sorted(vote.up_since for vote in up.values())[needed_up - 1]
             recovered = [vote.up_since for vote in up.values() if vote.failed_at >= self.down_from]

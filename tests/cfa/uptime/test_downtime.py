@@ -157,6 +157,7 @@ def test_a_renamed_service_keeps_its_past(outage):
     outage.restart({"market": TWO_CHECKS | {"was": "shop"}})
     outage.run(20)
     assert figures(outage, service="market").uptime == 0.5
+    assert figures(outage, [PlannedWork(START, START + 90, {"service": "sh*"})], service="market").uptime == 1
 
 
 def test_the_engines_file_has_ended_and_open_outages(outage, tmp_path):
@@ -177,9 +178,9 @@ def test_endless_flapping_takes_bounded_room_and_keeps_its_sum():
     assert sum(each.seconds for each in meter.stretches(1e6)) == pytest.approx(14_000)
 
 
-def test_a_broken_path_counts_only_while_no_other_location_reports():
+def test_a_broken_path_adds_nothing_when_the_other_location_falls_silent():
     story = Story({"shop": {}}, locations=THREE[:2])
     for locations in (THREE[:2], THREE[:1], THREE[:2]):
         story.locations = locations
         story.run(50, lambda probe: probe.location == "az1")
-    assert figures(story).downtime_seconds == pytest.approx(50, abs=2)
+    assert figures(story).downtime_seconds == 0

@@ -6,6 +6,7 @@ import pytest
 
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.planned import PlannedWork
 from cfa.services.reading import read_shares
 from cfa.statistics.spans import Stretch
 from fivenines.config import parse
@@ -64,7 +65,7 @@ async def test_nothing_is_estimated_where_there_is_a_record():
 
 
 async def test_counters_weigh_each_interval_alike():
-    server = {"vantage": Vantage.SERVER, "operation": next(iter(OperationClass)), "table": "api/orders"}
+    server = {"vantage": Vantage.SERVER, "operation": OperationClass.CHECK, "table": "api/orders"}
     rows = [
         row(0, 1_000_000, 0, **server),
         row(1, 5, 5, **server),
@@ -75,3 +76,14 @@ async def test_counters_weigh_each_interval_alike():
 
 async def test_a_few_probes_before_a_stop_do_not_stand_for_five_minutes():
     assert await figures([row(0, 300, 0), row(1, 0, 7)], every="1s") == (7, 600, True)
+
+
+async def test_failures_beside_a_recorded_outage_are_estimated():
+    outage = RecordedOutage(id="", service="shop", started_at=START, stretches=(Stretch(START, START + 10),))
+    assert await figures([row(0, 260, 40)], UptimeRecord().with_outages([outage]), every="1s") == (40, 300, True)
+
+
+@pytest.mark.parametrize(("planned", "seconds"), [(70, 0), (45, 15)])
+async def test_an_intervals_failures_are_put_down_to_its_planned_work_first(planned, seconds):
+    record = UptimeRecord(windows=[PlannedWork(START + 20, START + 20 + planned, {"service": "api"})])
+    assert await figures([row(0, 240, 60, vantage=Vantage.SERVER, table="api")], record, "api") == (seconds, 300, False)
