@@ -36,6 +36,8 @@ def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceSt
                 proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
         if not is_known and at - proven_at <= votes.results.timing(name).unknown_seconds:
             is_known = not votes.environment.is_removed(name, proven_at)
+    if outage is None and any(target.adds_downtime and target.voters for target in votes.suspects.values()):
+        is_known = False  # it was resolved by hand, and no result has come since
     is_firing = outage is not None and outage.has_fired
     seconds, reason = page_after(votes.service, had_short_outage=votes.history.had_short_outage(at))
     return ServiceStatus(

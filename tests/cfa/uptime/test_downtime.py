@@ -184,3 +184,12 @@ def test_a_broken_path_adds_nothing_when_the_other_location_falls_silent():
         story.locations = locations
         story.run(50, lambda probe: probe.location == "az1")
     assert figures(story).downtime_seconds == 0
+
+
+def test_resolving_by_hand_neither_heals_a_service_nor_ends_its_downtime():
+    story = Story({"shop": {"every": "20s"}})
+    story.run(45, between((20, 100)))
+    story.act("resolve", story.sent[0].incident.id)
+    assert story.evaluator.checks.status("shop", START + 45).state == "unknown"
+    story.run(80, between((20, 100)))
+    assert figures(story).downtime_seconds == 80
