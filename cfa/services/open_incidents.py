@@ -31,7 +31,10 @@ def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[st
 
 def is_note(incident: Incident) -> bool:
     """Return whether the services work despite the incident: it is about a certificate or a minority of locations."""
-    is_of_location = bool(incident.affected) and all("observer_zone" in part.scope for part in incident.affected)
+    is_of_location = bool(incident.affected) and all(
+        "observer_zone" in part.scope or (incident.severity == "ticket" and part.downtime_seconds == 0)
+        for part in incident.affected
+    )
     return is_of_location or incident.reason == CertificateExpiryDetector.reason
 
 

@@ -10,6 +10,7 @@ from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
 from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.open_incidents import is_note
 from cfa.services.planned import PlannedWork, excluded_windows
 from cfa.services.reading import read_record
 from cfa.statistics.spans import Stretch
@@ -193,3 +194,9 @@ def test_resolving_by_hand_neither_heals_a_service_nor_ends_its_downtime():
     assert story.evaluator.checks.status("shop", START + 45).state == "unknown"
     story.run(80, between((20, 100)))
     assert figures(story).downtime_seconds == 80
+
+
+def test_one_locations_lossy_path_is_only_a_note():
+    story = Story({"shop": {}}, locations=THREE[:2])
+    story.run(200, lambda probe: probe.location == "az1" and probe.second % 10 == 0)
+    assert ([is_note(each) for each in story.evaluator.incidents()], figures(story).downtime_seconds) == ([True], 0)
