@@ -58,6 +58,7 @@ class MonitoredService:
     title: str = ""
     runbook: str = ""
     owner: str = ""
+    team: str = ""
     job: JobSchedule | None = None
     slow_ms: float | None = None
     is_measured: bool = True
@@ -77,6 +78,7 @@ class Inventory:
     ``locations`` whose canaries get their checks from the centre. ``digests`` has the digest of each location's
     assignment, which its canaries report back once they run it. ``endpoints`` has the locations that the ``from`` of
     each DynamoDB endpoint names; empty means all. ``renames`` has the former names of services.
+    ``teams`` and ``destinations`` map their names to the titles that people read.
     """
 
     services: Mapping[str, MonitoredService] = field(default_factory=dict)
@@ -88,6 +90,16 @@ class Inventory:
     digests: Mapping[str, str] = field(default_factory=dict)
     endpoints: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     renames: Renames = field(default_factory=Renames)
+    teams: Mapping[str, str] = field(default_factory=dict)
+    destinations: Mapping[str, str] = field(default_factory=dict)
+
+    def services_of(self, team: str) -> list[str]:
+        """Return the services that a team owns."""
+        return [name for name, service in self.services.items() if service.team == team]
+
+    def destination_title(self, name: str) -> str:
+        """Return a destination as people read it, such as ``Platform team (Slack)``."""
+        return self.destinations.get(name, name)
 
     def locations_of(self, check: MonitoredCheck) -> tuple[str, ...]:
         """Return the existing locations that are to run a check."""
