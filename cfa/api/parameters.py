@@ -8,6 +8,9 @@ from collections.abc import Collection
 
 from aiohttp import web
 
+from fivenines_core.io.responses import RequestRejected
+from fivenines_core.model.inventory import Inventory
+
 MAX_LIMIT = 1_000
 
 
@@ -17,6 +20,14 @@ def parse_choice(request: web.Request, name: str, allowed: Collection[str]) -> s
     if value is not None and value not in allowed:
         raise web.HTTPBadRequest(text=f"{name} is one of {', '.join(allowed)}")
     return value
+
+
+def team_services(inventory: Inventory, team: str, status: int) -> list[str]:
+    """Return the services of a team, or reject the request with ``status`` if there is no such team."""
+    if team not in inventory.teams:
+        known = ", ".join(inventory.teams) or "none; add them under teams in the configuration"
+        raise RequestRejected(status, "bad_value", f"no team is called {team!r}; there are: {known}")
+    return inventory.services_of(team)
 
 
 def parse_time(request: web.Request, name: str) -> float | None:

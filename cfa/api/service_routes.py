@@ -10,7 +10,7 @@ from typing import Any
 
 from aiohttp import web
 
-from cfa.api.parameters import parse_choice, parse_page, parse_time
+from cfa.api.parameters import parse_choice, parse_page, parse_time, team_services
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
@@ -77,18 +77,31 @@ class ServicesApi:
         )
         board, names = await self.board(), set(request.query.getall("service", ())) - {""}
         matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
+        inventory, counted = self._engine.config.inventory, board.order
+        if team := request.query.get("team"):
+            own = set(team_services(inventory, team, 400))
+            counted, matches = ([n for n in numbers if board.names[n] in own] for numbers in (counted, matches))
+            incidents = [each for each in incidents if self._concerns(each, own)]
         return json_response(
             {
                 "at": board.at,
                 "region": self._engine.config.region,
-                "time_zone": self._engine.config.inventory.time_zone,
-                "counts": board.count_by_state(),
+                "time_zone": inventory.time_zone,
+                "teams": dict(inventory.teams),
+                "counts": board.count_by_state(counted),
                 "total": len(matches),
                 "services": [board.row(number) for number in matches[parse_page(request)]],
                 "incidents": await self._incidents_json(incidents[:MAX_INCIDENTS]),
                 "incidents_open": len(incidents),
                 "monitoring": self._monitoring_status(board.at),
             }
+        )
+
+    def _concerns(self, incident: Incident, services: set[str]) -> bool:
+        """Return whether one of these services is still in an incident. Broken monitoring concerns them all."""
+        left = {part.service for part in incident.affected if part.state == "recovered"}
+        return incident.category == "monitoring" or not (services - left).isdisjoint(
+            self.catalogue.services_of(incident)
         )
 
     def _monitoring_status(self, at: float) -> dict[str, Any]:
@@ -100,6 +113,7 @@ class ServicesApi:
             **self._health(),
             "canaries": {"heard": sum(at - last <= BLIND_SECONDS for last in report_times), "known": len(report_times)},
             "targets_down": [target for target in targets if not target["up"]],
+            "destination_titles": dict(self._engine.config.inventory.destinations),
             "recused": evaluator.observers.view(),
             "mutes": evaluator.triage.active_mutes(at),
             "services_not_followed": len(self.catalogue.not_followed),

@@ -125,9 +125,9 @@ class ServiceBoard:
         numbers: list[int] = order[self._states.is_listed[order]].tolist()
         return numbers
 
-    def count_by_state(self) -> dict[str, int]:
-        """Return the number of services in each state, worst state first."""
-        counts = np.bincount(self.state[self.order], minlength=len(STATES)).tolist()
+    def count_by_state(self, numbers: list[int] | None = None) -> dict[str, int]:
+        """Return how many of these services, or of all, are in each state, worst state first."""
+        counts = np.bincount(self.state[self.order if numbers is None else numbers], minlength=len(STATES)).tolist()
         return dict(zip(STATES[::-1], counts[::-1], strict=True))
 
     def find(self, text: str = "", state: str | None = None, names: Collection[str] = ()) -> list[int]:
@@ -155,6 +155,7 @@ class ServiceBoard:
             "title": self._config.inventory.title_of(name),
             "runbook": (service and service.runbook) or None,
             "owner": (service and service.owner) or None,
+            "team": (service and service.team) or None,
             "needs": sorted(self._config.inventory.needed_by(name)),
             "kind": "store" if name == self._store_name else "service",
             "state": STATES[self.state[number]],
