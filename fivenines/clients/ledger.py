@@ -1,11 +1,14 @@
 """Async HTTP client for a collector's ledger, its database of request counts (shell)."""
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import aiohttp
 import msgspec
 
+from collector.config.gateway import ListenAddress
+from fivenines.config import Config
+from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_token
 
 TIMEOUT_SECONDS = 120.0
@@ -22,9 +25,23 @@ class LedgerRequestFailed(OSError):
 class LedgerClient:
     """Client for one collector's ledger API."""
 
-    def __init__(self, url: str, token_file: Path | None) -> None:
-        self._url = url
-        self._token_file = token_file
+    def __init__(self, url: str, token_file: Path | None, tls_files: tuple[Path | None, ...] = (None,)) -> None:
+        self._url, self._token_file, self._tls_files = url, token_file, tls_files
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        """Create a client for the configured collector, with the alarm engine's TLS files or else the canaries'."""
+        collector, cfa = config.collector, config.cfa
+        address = ListenAddress(collector.host, collector.port)
+        if address.is_wildcard:
+            address = address._replace(host="::1" if address.host == "::" else "127.0.0.1")
+        url = f"{'https' if collector.tls_certificate_file else 'http'}://{address}"
+        if len(cfa.ledger_urls) == 1 and cfa.ledger_urls[0].startswith("https:"):
+            url = cfa.ledger_urls[0].rstrip("/")  # it has the name that is in the certificate
+        tls = cfa.collector_tls if any(dict(cfa.collector_tls).values()) else config.canary.collector_tls
+        return cls(
+            url, collector.token_file or cfa.collector_token_file, (tls.ca_file, tls.certificate_file, tls.key_file)
+        )
 
     async def get(self, path: str, parameters: dict[str, str]) -> Any:
         """Send a GET and return the JSON response; raise :class:`CollectorUnreachable` or :class:`LedgerRequestFailed`."""
@@ -43,16 +60,23 @@ class LedgerClient:
                 raise LedgerRequestFailed(f"collector.token_file: {error}") from error
         timeout = aiohttp.ClientTimeout(total=TIMEOUT_SECONDS, connect=3.0)
         try:
+            if self._url.startswith("https:"):
+                options["ssl"] = client_tls(*self._tls_files)
             async with (
                 aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
                 session.request(method, self._url + path, **options) as response,
             ):
                 body = await response.read()
+        except aiohttp.ClientSSLError as error:
+            raise LedgerRequestFailed(
+                f"TLS to {self._url} failed: {error.__cause__ or error}. "
+                "Check cfa.collector_tls, and that the collector's certificate names this host."
+            ) from error
         except (aiohttp.ClientConnectorError, ConnectionRefusedError) as error:
             raise CollectorUnreachable(
                 f"Cannot reach the collector at {self._url}. Start `fivenines collector run`."
             ) from error
-        except (aiohttp.ClientError, TimeoutError) as error:
+        except (aiohttp.ClientError, OSError) as error:
             raise LedgerRequestFailed(f"{self._url}: {str(error) or 'no answer'}") from error
         if response.status >= 300:
             raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")

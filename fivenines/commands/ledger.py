@@ -171,7 +171,11 @@ def exclude(
         description = format_time_range(interval_of(start_at), interval_of(end_at - 1e-6) + INTERVAL_SECONDS)
         try:
             check_exclusion_filters(
-                {} if anyway else filters, start_at, end_at, _client(settings), settings.collector.data_dir
+                {} if anyway else filters,
+                start_at,
+                end_at,
+                LedgerClient.from_config(settings),
+                settings.collector.data_dir,
             )
         except OSError as error:
             fail(f"fivenines ledger exclude: {error}")
@@ -213,7 +217,7 @@ def availability(
     params |= {"version": str(version)} if version is not None else {}
     try:
         with spinner("reading the ledger"):
-            rows = asyncio.run(_client(settings).get("/v1/availability", params))
+            rows = asyncio.run(LedgerClient.from_config(settings).get("/v1/availability", params))
     except (CollectorUnreachable, LedgerRequestFailed) as error:
         fail(f"fivenines ledger availability: {error}")
     if as_json:
@@ -230,17 +234,12 @@ def availability(
         fail(f"Nothing was observed of {table or 'any table'} in this time: is that its name?", FINDING)
 
 
-def _client(settings: Config) -> LedgerClient:
-    collector = settings.collector
-    return LedgerClient(f"http://{collector.host}:{collector.port}", collector.token_file)
-
-
 def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
     """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
     from fivenines.commands.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
 
     try:
-        return int(asyncio.run(_client(settings).post("/v1/exclusions", request))["id"])
+        return int(asyncio.run(LedgerClient.from_config(settings).post("/v1/exclusions", request))["id"])
     except CollectorUnreachable:
         try:
             return exclude_offline(settings.collector.data_dir, json.dumps(request).encode(), at=time.time())

@@ -318,8 +318,8 @@ def format_recurrence(mute: dict[str, Any]) -> str:
     return f"{days} at {first:%H:%M} {mute['time_zone']}, "
 
 
-def mute_text(mute: dict[str, Any]) -> str:
-    """Format a silence or maintenance window as one line."""
+def mute_text(mute: dict[str, Any], zone: str = "UTC") -> str:
+    """Format a silence or maintenance window as one line, with its times in the time zone ``zone``."""
     only = f" {'+'.join(mute['operations'])}" if mute["operations"] else ""
     upto = "" if mute["severity"] == "page" else f" up to {mute['severity']}"
     state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
@@ -327,4 +327,4 @@ def mute_text(mute: dict[str, Any]) -> str:
     window = mute.get("next") or mute
     ends_at = mute.get("expired_at") or window["ends_at"]
     comment = f": {escape_for_terminal(mute['comment'])}" if mute["comment"] else ""
-    return f"{mute['id']}{state}  {format_scope(mute['scope'])}{only}{upto}  {format_recurrence(mute)}{format_timestamp(window['starts_at'])} – {format_timestamp(ends_at)}{excluded}  {mute['author']}{comment}"
+    return f"{mute['id']}{state}  {format_scope(mute['scope'])}{only}{upto}  {format_recurrence(mute)}{format_timestamp(window['starts_at'], zone)} – {format_timestamp(ends_at, zone)}{excluded}  {mute['author']}{comment}"
