@@ -59,6 +59,7 @@ class ServiceAlertSettings(AlertSettings):
     """The alert settings of one service. Those that are not set come from ``cfa.alerts.default``."""
 
     title: Line | None = Field(None, description="The name that people read, in any language.")
+    team: str = Field("", description="The team under which the service is listed. It does not affect routing.")
     needs: tuple[str, ...] = Field((), description="The services that this service depends on.")
 
 
@@ -67,3 +68,4 @@ class Alerts(Frozen):
 
     default: AlertSettings = AlertSettings()
     services: dict[str, ServiceAlertSettings] = Field({}, description="Maps a service to its own alert settings.")
+    teams: dict[str, Line] = Field({}, description="Maps a team to its title.")

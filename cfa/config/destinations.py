@@ -14,6 +14,8 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
+from cfa.config.hours import Hours
+
 DestinationKind = Literal["log", "webhook", "alertmanager", "pagerduty", "slack", "smtp", "apprise"]
 NotifiedSeverity = Literal["page", "ticket"]
 
@@ -154,6 +156,9 @@ class Destination(Access):
         description="The name by which routes and metrics refer to this destination. Defaults to the "
         "destination's kind.",
     )
+    team: str = Field(
+        "", description="The team that it belongs to. It then gets only escalations, unless a route names it."
+    )
     url: str = ""
     url_file: Path | None = Field(
         None, description="The file with the URL, for a URL that is a secret, as those of Slack and Apprise are."
@@ -240,6 +245,11 @@ class Destination(Access):
         """The severities that this destination is notified of."""
         return frozenset(self.severities or (("page", "ticket") if self.kind == "log" else ("page",)))
 
+    @property
+    def pages_someone(self) -> bool:
+        """True if it accepts pages, and is more than the log."""
+        return self.kind != "log" and "page" in self.accepted_severities
+
 
 class Route(Frozen):
     """A rule that sends the incidents matching all its conditions to ``to``. An omitted condition matches all."""
@@ -261,6 +271,9 @@ class Route(Frozen):
     to: tuple[str, ...] = Field(
         min_length=1, description="The names of the destinations that receive the matching incidents."
     )
+    ticket_hours: Hours | None = Field(
+        None, description="The hours that tickets on this route wait for, such as mon-fri 09:00-18:00."
+    )
 
 
 class Escalation(Frozen):
@@ -270,6 +283,7 @@ class Escalation(Frozen):
         gt=0, description="How long a page may stay unacknowledged before these destinations are notified."
     )
     to: tuple[str, ...] = Field(min_length=1)
+    services: tuple[str, ...] = Field((), description="The services whose pages are escalated. By default, all are.")
 
 
 class Heartbeat(Access):

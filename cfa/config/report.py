@@ -11,11 +11,11 @@ from typing import Annotated, Any, Literal, Self, get_args
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 
 from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
+from cfa.config.hours import WEEKDAYS
 from fivenines_core.model.time_zones import TimeZone
 
 Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]
 FORMATS: tuple[Format, ...] = get_args(Format)
-WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d))?\s*([ap]m)?)?")
 
 

@@ -33,6 +33,7 @@ class Position:
     * ``carrier``: the page for another alert of the incident that this one may ride along with.
     * ``was_named``: a message named it a moment ago, while it was pending.
     * ``has_cause``: the destination was paged for a service that this one needs, and that still explains it.
+    * ``is_after_hours``: the destination takes no new tickets at this time of day.
     """
 
     alert: AlertStatus
@@ -44,6 +45,7 @@ class Position:
     was_named: bool = False
     has_cause: bool = False
     is_reminder_due: bool = False
+    is_after_hours: bool = False
 
     def reported(self, stage: Stage, at: float) -> Reported:
         """Return what the destination knows after a message that brings it up to date."""
@@ -71,6 +73,8 @@ def compare(position: Position, now: float) -> Step:
     if level == "missed" and position.told is None:
         return Step(position.reported("resolved", now), "resolve", CHANGED)
     if level in ("ticket", "reports") and (told is None or (level == "reports" and alert.changes > told.changes)):
+        if position.is_after_hours:
+            return Step(position.told)
         return Step(position.reported("ticket", now), "ticket", alert.reason)
     if level in ("page", "return") and (page is None or alert.pages > page.pages):
         return _announce(position, page, now)

@@ -56,7 +56,7 @@ class Envelope:
         )
         opening = announces or (() if record.open else tuple(name for name, step in steps.items() if step.kind))
         claim = next((self.claims[service] for service in opening if service in self.claims), Claim())
-        reason, remark = _explained(reason or view.closed_reason or view.reason, claim)
+        reason, remark = _explained(reason or view.closed_reason or view.reason, claim, self.inventory)
         is_same_kind = last and (last.notify == "ticket") == (kind == "ticket")
         first = last if is_same_kind and last and (record.open or last.incident.services == view.services) else None
         # A pending alert counts, because it may have paged by the time that somebody follows the link.
@@ -155,12 +155,12 @@ class Envelope:
         )
 
 
-def _explained(reason: str, claim: Claim) -> tuple[str, str]:
+def _explained(reason: str, claim: Claim, inventory: Inventory) -> tuple[str, str]:
     """Return a message's reason, and the sentence that tells somebody outside the routes why they get it."""
     if claim.origin == "escalation":
         remark = f"Escalated to you: nobody has acknowledged this within {duration(claim.after_seconds)}."
         return f"not acknowledged within {claim.after_seconds:g} s", remark
     if claim.origin == "fallback":
-        remark = f"Sent to you because {claim.overdue} has not accepted it."
+        remark = f"Sent to you because {inventory.destination_title(claim.overdue)} has not accepted it."
         return f"{reason} (second route: {claim.overdue} has not taken it)", remark
     return reason, ""

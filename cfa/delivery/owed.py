@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from cfa.delivery.comparison import Claim, Level
 from cfa.delivery.record import Record
-from cfa.delivery.routes import Routes
+from cfa.delivery.routes import Routes, concerns
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.flapping import STAYS_DOWN
 from cfa.incidents.incident import LEARNED_LATE, AffectedService, Incident
@@ -65,7 +65,8 @@ class Tracked:
                 owed.setdefault(service, Claim("fallback", overdue=name))
         for step in routes.escalations if self.incident.category not in ("monitoring", "fire_drill") else ():
             for service in self._unanswered(now - step.after_seconds):
-                for name in step.to if is_failing(self.incident, service) else ():
+                is_covered = concerns(step.services, self.incident, self.parts.get(service))
+                for name in step.to if is_covered and is_failing(self.incident, service) else ():
                     claims.setdefault(routes.aliases[name], {}).setdefault(
                         service, Claim("escalation", step.after_seconds)
                     )

@@ -10,6 +10,7 @@ from dataclasses import replace
 from math import inf
 
 from cfa.config.destinations import NotifiedSeverity
+from cfa.config.hours import is_within
 from cfa.delivery.comparison import CHANGED, Claim, Position, Step, compare
 from cfa.delivery.envelope import Envelope
 from cfa.delivery.owed import IsFailing, Tracked
@@ -206,7 +207,13 @@ class Planner:
             was_named=was_named,
             has_cause=bool(causes) and self._has_page(envelope.destination, causes),
             is_reminder_due=told is not None and self._is_reminder_due(tracked.incident, alert, told, now),
+            is_after_hours=tracked.incident.severity == "ticket" and self._is_after_hours(envelope, service),
         )
+
+    def _is_after_hours(self, envelope: Envelope, service: str) -> bool:
+        tracked = envelope.tracked
+        hours = self.routes.ticket_hours(envelope.destination, tracked.incident, tracked.parts.get(service))
+        return bool(hours) and not any(is_within(each, envelope.at, self._inventory.time_zone) for each in hours)
 
     def _was_named(self, last: Notification | None, alert: AlertStatus) -> bool:
         """Return whether the ``last`` message named an alert while it was pending, a moment before it fired."""

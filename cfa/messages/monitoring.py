@@ -46,7 +46,7 @@ def describe_rejection(situation: Situation) -> Description:
 
 def describe_destination(situation: Situation) -> Description:
     """Describe a destination that accepts no pages."""
-    name = situation.incident.scope["destination"]
+    name = situation.inventory.destination_title(situation.incident.scope["destination"])
     return Description(
         subject=f"delivery to {name}",
         title=f"{name} does not accept notifications from fivenines",
@@ -58,7 +58,8 @@ def describe_destination(situation: Situation) -> Description:
 
 def describe_late_test(situation: Situation) -> Description:
     """Describe a destination that did not accept a test page in time."""
-    incident, name = situation.incident, situation.incident.scope["fire_drill"]
+    incident = situation.incident
+    name = situation.inventory.destination_title(incident.scope["fire_drill"])
     return Description(
         subject=f"delivery to {name}",
         title=f"a test page did not reach {name} in time",

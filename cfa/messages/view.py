@@ -14,6 +14,11 @@ from fivenines_core.model.plain_text import one_line
 
 def incident_view(incident: Incident, inventory: Inventory = NO_INVENTORY) -> dict[str, Any]:
     """Return the INCIDENT of ``docs/reference/api.md``. With an inventory, services go by their titles."""
+    return webhook_view(incident, inventory) | {"destination_titles": dict(inventory.destinations)}
+
+
+def webhook_view(incident: Incident, inventory: Inventory) -> dict[str, Any]:
+    """Return the incident in a webhook's body, which does not list the other destinations."""
     situation = Situation(incident, inventory, incident.opened_at)
     try:
         description = describe(situation)

@@ -32,12 +32,12 @@ from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
-from fivenines.config.misfits import misfit_settings
+from fivenines.config.misfits import misfit_settings, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems
 from fivenines.config.shares import PartCache, Shares
-from fivenines.config.shorthand import Watched, expand_shorthand
+from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.source import Source
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
@@ -203,7 +203,8 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     config = with_renames(config).with_inventory()
     if errors := [*_service_errors(config), *_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
-    misfits = misfit_settings(source.tree, config.cfa, config.console.public_services)
+    misfits = [*misfit_settings(source.tree, config.cfa, config.console.public_services)]
+    misfits += unrouted_services(source.tree, config.cfa) if config.services else ()
     config._origin = source.origin([*doubts(source.tree, config.cfa), *misfits, *_openslo_warnings(config)])
     config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
@@ -280,8 +281,9 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 
 
 def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
-    """Yield the problems that concern several services: contradictory renames, their reports, and too many of them."""
-    yield from (_error(*problem) for problem in report_problems(config.cfa, config.report))
+    """Yield the problems that concern several services: their teams, reports and renames, and too many of them."""
+    problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
+    yield from (_error(*problem) for problem in problems)
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
     if problem := capacity_problem(config.canary, config.cfa.inventory):

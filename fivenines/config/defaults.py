@@ -30,7 +30,7 @@ def _parse_reminder(value: Any) -> float:
 
 Objective = Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)]
 _Seconds = Annotated[float, BeforeValidator(parse_seconds, json_schema_input_type=str | float)]
-_PositiveSeconds = Annotated[float, BeforeValidator(_parse_positive_seconds, json_schema_input_type=str | float)]
+PositiveSeconds = Annotated[float, BeforeValidator(_parse_positive_seconds, json_schema_input_type=str | float)]
 _Reminder = Annotated[float, BeforeValidator(_parse_reminder, json_schema_input_type=str | float | bool)]
 
 
@@ -40,10 +40,10 @@ class Defaults(ProxySettings, LocationChoice):
     objective: Objective | None = Field(
         None, description="The availability target, such as 99.9 % or 0.999. Defaults to cfa.objectives.default."
     )
-    every: _PositiveSeconds | None = Field(
+    every: PositiveSeconds | None = Field(
         None, description="The interval between probes of each check, such as 10s. Defaults to canary.cadence_seconds."
     )
-    within: _PositiveSeconds | None = Field(
+    within: PositiveSeconds | None = Field(
         None, description="The timeout of each check, such as 10s. Defaults to canary.deadline_seconds."
     )
     ca_file: Path | None = Field(
@@ -82,6 +82,9 @@ class Defaults(ProxySettings, LocationChoice):
         None, description="The URL of the instructions that pages link to, such as https://wiki.example/shop."
     )
     owner: Line | None = Field(None, description="The team or person responsible for the service, named in pages.")
+    team: str | None = Field(
+        None, description="The entry of `teams` that is notified. Its title is the default `owner`."
+    )
 
     @property
     def alert_settings(self) -> dict[str, Any]:

@@ -86,11 +86,12 @@ def _merge(first: Node, second: Node, path: KeyPath) -> Node:
     values, lines = dict(first.mapping()), dict(first.key_lines)
     for key, new in second.mapping().items():
         old, at = values.get(key), (*path, key)
+        is_notify = at == ("notify",) or (at[0] == "teams" and at[2:] == ("notify",))
         if old is None or old.is_null:
             values[key], lines[key] = new, second.key_lines[key]
         elif new.is_null:
             continue
-        elif at == ("notify",) or (path != ("services",) and type(old.value) is type(new.value) is list):
+        elif is_notify or (path != ("services",) and type(old.value) is type(new.value) is list):
             values[key] = replace(old, value=old.as_list() + new.as_list())
         elif path != ("services",) and type(old.value) is type(new.value) is dict:
             values[key] = _merge(old, new, at)

@@ -5,6 +5,7 @@ file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.jso
 """
 
 import difflib
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
@@ -14,11 +15,13 @@ from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
 from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts, ServiceAlertSettings
+from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.renames import Renames
 
 _UNSET = ServiceAlertSettings()
+_KIND_TITLES = {"smtp": "mail", "webhook": "webhook", "pagerduty": "PagerDuty"}
 
 
 class AlertProblem(NamedTuple):
@@ -57,7 +60,7 @@ def build_inventory(
         services[name] = replace(services[name], is_measured=bool(checks[name]))
     expects_results = bool(canary.checks or canary.endpoints or collector.service_counters or not cfa.jobs)
     locations = tuple(hosts) if services or joined else ()
-    return Inventory(
+    inventory = Inventory(
         services,
         _default_remind_seconds(cfa),
         locations,
@@ -66,7 +69,21 @@ def build_inventory(
         joined=joined,
         endpoints={endpoint.name: endpoint.locations or () for endpoint in canary.endpoints},
         renames=Renames(collector.renamed),
+        teams=cfa.alerts.teams,
     )
+    return replace(inventory, destinations=dict(_destination_titles(cfa, inventory)))
+
+
+def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[str, str]]:
+    """Yield each destination's name and title. A name that the user chose is kept, after the team if there is one."""
+    for name, destination in destinations_by_name(cfa.destinations).items():
+        owner, channel = inventory.teams.get(destination.team, destination.team), name
+        if name != LOG_NAME and (generated := re.fullmatch(rf"(?:(.+)-)?{destination.kind}(?:-(\d+))?", name)):
+            service = inventory.renames.name(generated[1] or "")
+            if generated[1] in (None, f"team-{destination.team}") or (not owner and service in inventory.services):
+                owner = owner or inventory.title_of(service)
+                channel = f"{_KIND_TITLES.get(destination.kind, destination.kind.title())} {generated[2] or ''}".strip()
+        yield name, f"{owner} ({channel})" if owner else channel
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
@@ -109,6 +126,7 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
         title=own.title or "",
         runbook=own.runbook or default.runbook or "",
         owner=own.owner or default.owner or "",
+        team=own.team,
         job=cfa.jobs[name].schedule(cfa.time_zone) if name in cfa.jobs else None,
     )
 

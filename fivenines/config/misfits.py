@@ -1,4 +1,4 @@
-"""Find settings, silences and maintenance windows that name a service which does not exist (pure).
+"""Find settings, silences and windows that name no existing service, and services that no route names (pure).
 
 These are warnings, not errors: a service can also be known only from the counters that its customers send.
 """
@@ -30,7 +30,29 @@ def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) 
         yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {unknown_service(owner_of(name), inventory)}"
 
 
+def unrouted_services(tree: Node, cfa: CfaConfig) -> Iterator[str]:
+    """Yield a warning for each service whose pages no route can match, if routes or teams choose the destinations."""
+    routed = {
+        owner_of(name)
+        for route in cfa.routes
+        if route.severities != ("ticket",) and (not route.categories or "availability" in route.categories)
+        for name in route.tables or route.scope.get("service") or route.scope.get("table") or ("*",)
+    }
+    if "*" in routed or not (cfa.routes or any(each.team for each in cfa.destinations)):
+        return
+    has_owners = any(service.team for service in cfa.inventory.services.values())
+    others = "every team that owns a service" if has_owners else "the other destinations"
+    for name in sorted(cfa.inventory.services.keys() - routed):
+        path, node, line = locate(("services", name), tree)
+        yield (
+            f"{node.file}:{line}: {'.'.join(map(str, path))}: {name} has no destination, so its pages go to {others}; "
+            "give it notify, or a team that has one"
+        )
+
+
 def _service_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+    for number, step in enumerate(cfa.escalations):
+        yield from ((("cfa", "escalations", number, "services", n), name) for n, name in enumerate(step.services))
     for number, route in enumerate(cfa.routes):
         for index, name in enumerate(route.scope.get("service", ())):
             yield ("cfa", "routes", number, "scope", "service", index), name

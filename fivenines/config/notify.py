@@ -18,7 +18,8 @@ _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
 _TEXT_OR_SETTINGS = str | Destination | SmtpConfig | dict[str, JsonValue]
 
 
-def _as_list(value: Any) -> Any:
+def as_list(value: Any) -> Any:
+    """Return a list as it is, and any other value as a list of one."""
     return value if isinstance(value, list) else [value]
 
 
@@ -38,7 +39,7 @@ def _expand_mail(values: dict[str, Any]) -> dict[str, Any]:
     """Expand the shorthand keys ``to``, ``server``, ``from`` and the like into a destination's ``smtp`` settings."""
     if "smtp" in values:
         return values
-    recipients = _as_list(values.get("to") or [])
+    recipients = as_list(values.get("to") or [])
     if not recipients:
         raise ValueError("say to whom: {to: ops@example.org, server: mail.example.org}")
     server = urlsplit(f"//{values.get('server', '127.0.0.1')}")
@@ -99,4 +100,4 @@ class Notice(BaseModel):
         return destination
 
 
-Notices = Annotated[tuple[Notice, ...], BeforeValidator(_as_list, json_schema_input_type=Notice | list[Notice])]
+Notices = Annotated[tuple[Notice, ...], BeforeValidator(as_list, json_schema_input_type=Notice | list[Notice])]

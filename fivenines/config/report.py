@@ -1,6 +1,6 @@
 """Parse the ``report`` shorthand (one report or a list) into ``cfa.report`` or ``cfa.reports``, and check it (pure)."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Mapping
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag
@@ -60,14 +60,16 @@ class ReportEntry(Schedule):
     services: Annotated[tuple[str, ...], Field(min_length=1)] | None = Field(
         None, description="The services to which the report is limited. By default, it has all."
     )
+    team: str | None = Field(None, description="The team to whose services the report is limited.")
 
-    def settings(self, services: Iterable[str]) -> dict[str, Any]:
-        """Return the values for the alarm engine, given all services."""
-        values = self.model_dump(mode="json", exclude={"time_zone"} - self.model_fields_set)
+    def settings(self, services: Mapping[str, str | None]) -> dict[str, Any]:
+        """Return the values for the alarm engine, given all services with their teams."""
+        values = self.model_dump(mode="json", exclude={"team"} | ({"time_zone"} - self.model_fields_set))
         for receiver in values["to"]:
             if mail := receiver.pop("mail"):
                 receiver["smtp"] = mail["smtp"]
-        return values | {"services": list(self.services or services), "only": list(self.services or ())}
+        only = self.services or [name for name, team in services.items() if team and team == self.team]
+        return values | {"services": list(only or services), "only": list(only)}
 
 
 Reports = Annotated[

@@ -1,4 +1,4 @@
-"""Expand the shorthand sections ``defaults``, ``services``, ``notify`` and ``report`` into full settings (pure).
+"""Expand the shorthand sections ``defaults``, ``services``, ``teams``, ``notify`` and ``report`` (pure).
 
 The derived settings go into the sections ``canary``, ``collector`` and ``cfa`` (the alarm engine). This runs on the
 file's raw values, before they are validated. Values that the user sets explicitly in those sections take precedence,
@@ -14,9 +14,12 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config.defaults import Defaults
+from fivenines.config.misfits import nearest_name
 from fivenines.config.notify import Notices
 from fivenines.config.report import Reports
 from fivenines.config.services import Services, expand_services
+from fivenines.config.teams import Teams, routes_to
+from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.time_zones import TimeZone
 
 
@@ -36,6 +39,7 @@ class Watched(BaseModel):
     notify: Notices = Field(
         (), description="The destinations for pages (urgent notifications) and tickets (notifications that can wait)."
     )
+    teams: Teams = Field({}, description="The teams by name, each with its destinations, escalation and hours.")
     report: Reports | None = Field(
         None, description="A weekly or monthly report, or a list of them. If unset, reports are made only on demand."
     )
@@ -44,6 +48,33 @@ class Watched(BaseModel):
         description="The IANA time zone, such as Europe/Berlin, in which times are shown and in which reports, fire "
         "drills and maintenance are scheduled.",
     )
+
+    @property
+    def service_teams(self) -> dict[str, str | None]:
+        """The team of each service, or None if it has none."""
+        return {name: service.team or self.defaults.team for name, service in self.services.items()}
+
+
+def team_problems(watched: Watched) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each reference to a team that does not exist or cannot serve there."""
+    named: dict[KeyPath, str | None] = {("defaults", "team"): watched.defaults.team}
+    named |= {("services", name, "team"): service.team for name, service in watched.services.items()}
+    for index, report in enumerate(watched.report if isinstance(watched.report, tuple) else [watched.report]):
+        named["report", index, "team"] = report.team if report else None
+        if report and report.team and report.services:
+            yield ("report", index, "team"), "a report takes either team or services; remove one of them"
+    for name, team in watched.teams.items():
+        for index, step in enumerate(team.escalate):
+            named |= {("teams", name, "escalate", index, "to", n): to for n, to in enumerate(step.to)}
+    for place, name in ((place, name) for place, name in named.items() if name is not None):
+        if name not in watched.teams:
+            yield place, f"there is no team '{name}'{nearest_name(name, watched.teams) or '; add it to teams'}"
+        elif place[0] == "report" and name not in watched.service_teams.values():
+            yield place, f"the team '{name}' owns no service; give it one, or remove team to report on all"
+        elif place[:2] == ("teams", name):
+            yield place, "this team has the page already; name another team, or set remind to repeat pages"
+        elif place[0] == "teams" and not any(each.destination.pages_someone for each in watched.teams[name].notify):
+            yield place, f"the team '{name}' has no destination for pages; add one to its notify"
 
 
 def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
@@ -56,10 +87,10 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
     settings = expand_services(watched.services, watched.defaults, _explicit_names(values.get("canary")))
     settings = merge_settings({"cfa": _build_routes(watched) | _cadences(watched, values.get("canary"))}, settings)
     if isinstance(watched.report, tuple):
-        reports = [entry.settings(watched.services) for entry in watched.report]
+        reports = [entry.settings(watched.service_teams) for entry in watched.report]
         settings = merge_settings({"cfa": {"reports": reports}}, settings)
     elif watched.report is not None:
-        settings = merge_settings({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
+        settings = merge_settings({"cfa": {"report": watched.report.settings(watched.service_teams)}}, settings)
         if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
             values = values | {"cfa": cfa | {"report": {}}}
     expanded: dict[str, Any] = _override(merge_settings(values, settings), _alert_settings(watched))
@@ -72,7 +103,12 @@ def _alert_settings(watched: Watched) -> dict[str, Any]:
     These replace what the ``cfa`` section says, because a copy of the annotated file spells out every default there.
     """
     by_service = _without_empty({name: service.alert_settings for name, service in watched.services.items()})
-    alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service})
+    titles = {name: team.title or name for name, team in watched.teams.items()}
+    for name, team in watched.service_teams.items():
+        if team in titles:
+            owner = titles[team] if watched.services[name].team else watched.defaults.owner or titles[team]
+            by_service[name] = {"team": team, "owner": owner} | by_service.get(name, {})
+    alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service, "teams": titles})
     objectives = _without_empty({"default": watched.defaults.objective})
     time_zone = None if watched.time_zone == "UTC" else watched.time_zone
     return _without_empty({"cfa": _without_empty({"alerts": alerts, "objectives": objectives, "time_zone": time_zone})})
@@ -119,10 +155,11 @@ def _build_routes(watched: Watched) -> dict[str, Any]:
         for name, definition in watched.services.items()
         if definition.notify
     }
-    if not by_service:
+    if not by_service and not watched.teams:
         return {"destinations": _dump_destinations(global_destinations)} if global_destinations else {}
     destinations = list(_with_names(global_destinations))
     routes: list[dict[str, Any]] = [{"to": [destination.name for destination in destinations]}] if destinations else []
+    routes = routes_to(destinations) if watched.teams else routes
     for service, service_destinations in by_service.items():
         named_destinations = list(_with_names(service_destinations, f"{service}-"))
         destinations += named_destinations
@@ -132,7 +169,23 @@ def _build_routes(watched: Watched) -> dict[str, Any]:
                 "to": [destination.name for destination in named_destinations],
             }
         )
-    return {"destinations": _dump_destinations(destinations), "routes": routes}
+    own = {"destinations": _dump_destinations(destinations), "routes": routes}
+    return dict(merge_settings(own, _expand_teams(watched)))
+
+
+def _expand_teams(watched: Watched) -> dict[str, Any]:
+    """Return the destinations of all teams, and the routes and escalations of those that own services."""
+    by_team = {
+        name: list(_with_names([notice.destination for notice in team.notify], f"team-{name}-"))
+        for name, team in watched.teams.items()
+    }
+    cfa: dict[str, list[dict[str, Any]]] = {"destinations": [], "routes": [], "escalations": []}
+    for name, team in watched.teams.items():
+        cfa["destinations"] += [each | {"team": name} for each in _dump_destinations(by_team[name])]
+        if services := [service for service, owner in watched.service_teams.items() if owner == name]:
+            cfa["routes"] += team.routes(services, by_team[name])
+            cfa["escalations"] += team.escalations(services, by_team)
+    return _without_empty(cfa)
 
 
 def _with_names(destinations: list[Destination], prefix: str = "") -> Iterator[Destination]:

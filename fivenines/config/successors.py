@@ -53,6 +53,7 @@ def keep_names(config: Config, previous: Saved) -> Config:
 
 def _kept_destination_names(config: Config, previous: Saved) -> dict[str, str]:
     chosen = {notice.destination.name for service in config.services.values() for notice in service.notify}
+    chosen |= {destination.name for destination in config.cfa.destinations if destination.team}
     owners = {name: route.tables[0] for route in config.cfa.routes if route.tables for name in route.to}
     derived = {name: service for name, service in owners.items() if name not in chosen}
     in_use = {destination.name or "" for destination in config.cfa.destinations}

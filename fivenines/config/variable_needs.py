@@ -74,8 +74,10 @@ def _readers(path: KeyPath) -> set[str] | None:
     match (section, *keys):
         case ("notify", *_) | ("services", "notify", *_) | ("cfa", "destinations" | "heartbeat", *_):
             return {"cfa"}
-        case ("services", "heartbeat", "token" | "token_file"):
+        case ("services", "heartbeat", "token" | "token_file") | ("teams", _, "notify", *_):
             return {"cfa"}
+        case ("services" | "defaults", "team"):
+            return None
         case ("services", "counters", *_) | ("collector", "service_counters" | "scrape", *_):
             return {"collector"}
         case ("services" | "defaults", key, *_) if key in _ALERT_KEYS:

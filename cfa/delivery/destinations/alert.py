@@ -7,7 +7,7 @@ from typing import Any
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
-from cfa.messages.view import incident_view
+from cfa.messages.view import webhook_view
 from fivenines_core.model.plain_text import one_line
 
 NEVER = "0001-01-01T00:00:00Z"
@@ -68,5 +68,5 @@ def webhook_body(notification: Notification, context: MessageContext, dedup_pref
         "alerts": [entry],
         "notify": notification.notify,
         "notice": dedup_prefix + notification.key,
-        "incident": incident_view(notification.incident, context.inventory),
+        "incident": webhook_view(notification.incident, context.inventory),
     }

@@ -18,7 +18,7 @@ from cfa.delivery.destinations.slack import SlackDestination
 from cfa.delivery.destinations.slack_message import build_message
 from cfa.messages.compose import compose
 from cfa.messages.message import Fact, ServiceRow
-from cfa.messages.view import incident_view
+from cfa.messages.view import webhook_view
 from tests.cfa.channels.pages import (
     MARKUP,
     MARKUP_FIELDS,
@@ -196,7 +196,7 @@ def test_a_webhook_gets_the_message_in_its_annotations(monkeypatch):
     assert (annotations["title"], annotations["runbook_url"]) == (MARKUP, RUNBOOK)
     assert annotations["summary"] == page.incident.summary
     assert annotations["description"].count(MARKUP) == 1 + MARKUP_FIELDS
-    assert body["incident"] == incident_view(page.incident, context.inventory)
+    assert body["incident"] == webhook_view(page.incident, context.inventory)
 
 
 def test_the_first_line_of_the_log_keeps_its_shape(monkeypatch):
