@@ -24,6 +24,7 @@ from cfa.api.reports import ReportsApi
 from cfa.api.routes import Api, build_access
 from cfa.api.tables import TablesApi
 from cfa.config import CfaConfig
+from cfa.config.destinations import destinations_by_name
 from cfa.delivery.build import build_destinations, build_pacers
 from cfa.delivery.commit import Committer
 from cfa.delivery.destinations.port import DestinationClient
@@ -52,6 +53,7 @@ from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.notification import LOG
+from cfa.people.links import KINDS, LinkSigner
 from cfa.reports.weekly import ScheduledReports
 from cfa.services.live import LiveUptime
 from fivenines_core.io.client_tls import client_tls
@@ -185,9 +187,8 @@ async def build(
         engine = await Engine.open(config, store, feed, ports.evaluator_class, routes, **clocks)
         background = BackgroundTasks(ports.clock)
         permit = pair.lease_seconds_left if pair is not None else lambda: math.inf
-        outbox = Outbox(
-            store, clients, paces=build_pacers(config), permit=permit, supervise=background.supervise, **clocks
-        )
+        paces, sign = build_pacers(config), (await _build_signer(config, store)).sign
+        outbox = Outbox(store, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks)
         committer, engine.committer.wake = engine.committer, outbox.wake
         monitor = DeliveryMonitor(config, store, outbox, committer, clock=ports.clock)
         heartbeat = _build_heartbeat(config, engine, lambda: store.is_in_memory and outbox.names == (LOG,))
@@ -219,6 +220,11 @@ async def build(
             stack.push_async_callback(heartbeat.close)
             jobs["heartbeat"] = heartbeat.run
         yield AlarmEngine(engine, api, app, mitigator, background, jobs)
+
+
+async def _build_signer(config: CfaConfig, store: StateStore) -> LinkSigner:
+    names = {name for name, each in destinations_by_name(config.destinations).items() if each.kind in KINDS}
+    return LinkSigner(await store.run(store.signing_key), names)
 
 
 def _open_uptime(engine: Engine, store: StateStore, stack: AsyncExitStack) -> LiveUptime:

@@ -34,6 +34,7 @@ from cfa.engine.state.database import StateStore
 from cfa.engine.views import filter_by_kind
 from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
+from cfa.people.routes import OWN_PROOF_PATHS, PeopleApi
 from cfa.services.live import LiveUptime
 from cfa.services.metrics import service_metrics
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
@@ -81,7 +82,7 @@ class Api:
         self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._health)
         self.gate = GateApi(engine, self.services.catalogue.store)
         self._by_location: ByLocationApi | None = None
-        self._access = build_access(engine.config)
+        self._people = PeopleApi(engine, store, build_access(engine.config), self.operators.submit)
 
     def application(self) -> web.Application:
         """Build the aiohttp application."""
@@ -94,6 +95,7 @@ class Api:
         app.router.add_get("/v1/gate", self.gate.get)
         app.router.add_get("/v1/locations", LocationsApi(self._engine).get)
         self.services.add_routes(app.router)
+        self._people.add_routes(app.router)
         self.operators.add_routes(app.router)
         NoticeApi(self.operators, self.services).add_routes(app.router)
         PingApi(self._engine.config.jobs, self._engine.pings).add_routes(app.router)
@@ -116,7 +118,10 @@ class Api:
         try:
             if request.path == PING_PATH:  # it checks the job's token
                 return await handler(request)
-            self._access.check(request)
+            if request.path in OWN_PROOF_PATHS:
+                await request.read()
+                return await handler(request)
+            await self._people.authorize(request)
             if request.method not in READ_METHODS and request.match_info.http_exception is None:
                 await self.operators.admit(request)
             return await handler(request)

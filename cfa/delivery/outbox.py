@@ -61,7 +61,7 @@ class Outbox:
 
     ``permit`` returns the seconds left on this engine's lease. ``paces`` maps a destination's name to its pacer, which
     decides when to send and which notifications to combine in one message. ``supervise`` runs each destination's task
-    and restarts the task after an error, so that one destination cannot stop the others.
+    and restarts the task after an error, so that one destination cannot stop the others. ``sign`` adds the link.
     """
 
     def __init__(
@@ -75,8 +75,9 @@ class Outbox:
         jitter: Callable[[], float] = random.random,
         permit: Callable[[], float] = lambda: math.inf,
         supervise: Supervise = _run_once,
+        sign: Callable[[Notification], Notification] = lambda notification: notification,
     ) -> None:
-        self._store = store
+        self._store, self.sign = store, sign
         self._destinations = tuple(destinations)
         self._pacers = dict(paces or {})
         self._clock, self.monotonic = clock, monotonic
@@ -289,7 +290,7 @@ class _DestinationWorker:
 
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
         """Make one attempt. Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code."""
-        now = self._outbox._clock()
+        now, notifications = self._outbox._clock(), [self._outbox.sign(each) for each in notifications]
         if len(notifications) == 1 or not isinstance(self._destination, BatchingDestination):
             attempt = asyncio.ensure_future(self._destination.send(notifications[0], now))
         else:

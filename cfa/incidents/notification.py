@@ -1,6 +1,6 @@
 """Define a notification (one message about an incident to one destination) and its delivery states (pure)."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 from cfa.incidents.incident import Incident
@@ -83,6 +83,8 @@ class Notification:
     events: tuple[PagerEvent, ...] | None = None
     told: tuple[Reported, ...] = ()
     held: tuple[str, ...] = ()
+    link: str = field(default="", repr=False)
+    """The signed part of its acknowledgement link. It is added for sending, and never stored."""
 
     @property
     def is_end(self) -> bool:

@@ -48,7 +48,11 @@ def compose(notification: Notification, context: MessageContext) -> Message:
     """Return the message of a notification."""
     message = describe_incident(notification.incident, context, notification.at, notification.reason)
     message = replace(message, lead=f"{notification.remark} {message.lead}".lstrip())
-    if notification.services:
+    if notification.link and message.link.label == "Acknowledge":
+        message = replace(
+            message, link=message.link._replace(url=f"{context.console_url.rstrip('/')}/ack/{notification.link}")
+        )
+    elif notification.services:
         link = context.link(message.link.label, notification.incident.id, notification.services)
         message = replace(message, link=link)
     return message if notification.incident.state == "closed" else replace(message, heading=heading(notification))

@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, field_validator
 from pydantic.json_schema import SkipJsonSchema
 
 
@@ -11,6 +11,29 @@ class Frozen(BaseModel):
     """Base class for settings: immutable, and unknown keys are rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
+
+
+class ProxyLogin(Frozen):
+    """Single sign-on through a proxy, such as oauth2-proxy, that names the user in a header."""
+
+    user_header: str = Field(
+        pattern="^[A-Za-z0-9-]+$", description="The header with the user's name, such as X-Forwarded-Email."
+    )
+    groups_header: str | None = Field(
+        None, pattern="^[A-Za-z0-9-]+$", description="The header with the user's groups, separated by commas."
+    )
+    trusted_proxies: tuple[IPvAnyNetwork, ...] = Field(
+        min_length=1, description="The addresses or networks from which these headers count."
+    )
+    operators: tuple[str, ...] = Field((), description="The users and groups that may act. Everybody else may read.")
+    token_file: Path | None = Field(
+        None, description="The file of cfa.operator_token_file, with which the console acts for them. `up` sets it."
+    )
+
+    @field_validator("trusted_proxies", "operators", mode="before")
+    @classmethod
+    def _accept_one(cls, value: object) -> object:
+        return [value] if isinstance(value, str) else value
 
 
 class ConsoleConfig(Frozen):
@@ -27,6 +50,10 @@ class ConsoleConfig(Frozen):
     read_token_file: Path | None = Field(
         None, description="The file with the console's login password. If unset, no login is needed."
     )
+    private: bool = Field(
+        False, description="Whether reading needs a sign-in too, at the console and the alarm engine."
+    )
+    login: ProxyLogin | None = None
     region: str | None = Field(None, description="The region that this console shows, as a key of `regions`.")
     regions: dict[str, Annotated[str, Field(pattern="^https?://")]] = Field(
         {}, description="Maps each region to the URL of its console, for the links in the page header."

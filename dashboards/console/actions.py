@@ -1,10 +1,10 @@
 """Forward operators' actions (acknowledge, note, resolve, publish, silence) from the console to the alarm engine (shell).
 
-The alarm engine checks the operator's token. The console itself has no write access, and no cookie or login grants any,
-so a cross-site request has no credentials to abuse.
+The alarm engine checks the token or the session. The console has write access of its own only for single sign-on.
 """
 
 from collections.abc import Callable
+from typing import TypeVar
 from urllib.parse import urlencode
 
 import msgspec
@@ -13,22 +13,26 @@ from aiohttp import web
 from dashboards.console.engine_client import AlarmEngineClient, Unavailable
 from dashboards.console.mute_form import MuteForm, to_request_body
 from dashboards.console.rendering import segment
+from dashboards.console.visitors import Visitors
 from fivenines_core.io.responses import RequestRejected, json_body
 
 
 class OperatorRemark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The body of an action: the operator's name, an optional comment, and the services that it is for if not all."""
 
-    by: str
+    by: str = ""
     text: str = ""
     services: list[str] | msgspec.UnsetType = msgspec.UNSET
+
+
+Body = TypeVar("Body", OperatorRemark, MuteForm)
 
 
 class ActionRoutes:
     """The routes that change state. ``on_change`` is called after each successful action."""
 
-    def __init__(self, engine: AlarmEngineClient, on_change: Callable[[], None]) -> None:
-        self._engine = engine
+    def __init__(self, engine: AlarmEngineClient, visitors: Visitors, on_change: Callable[[], None]) -> None:
+        self._engine, self._visitors = engine, visitors
         self._on_change = on_change
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -40,13 +44,18 @@ class ActionRoutes:
         router.add_post("/api/notices", self._post_notice)
         router.add_post("/api/{kind:silences|maintenance|notices}/{id:[^/]+}/end", self._end)
 
+    async def _read(self, request: web.Request, kind: type[Body]) -> tuple[str, Body]:
+        """Return an operator's ``Authorization`` and request. A verified name replaces the typed one."""
+        (authorization, name), body = await self._visitors.operator(request), await json_body(request, kind)
+        return authorization, msgspec.structs.replace(body, by=name or body.by)
+
     async def _on_incident(self, request: web.Request) -> web.Response:
-        token, remark = _authorization(request), await json_body(request, OperatorRemark)
+        token, remark = await self._read(request, OperatorRemark)
         path = f"/v1/incidents/{segment(request.match_info['id'])}/{request.match_info['action']}"
         return await self._forward("POST", path, msgspec.to_builtins(remark), token)
 
     async def _create_mute(self, request: web.Request) -> web.Response:
-        token, form = _authorization(request), await json_body(request, MuteForm)
+        token, form = await self._read(request, MuteForm)
         try:
             body = to_request_body(form)
         except ValueError as error:
@@ -54,11 +63,11 @@ class ActionRoutes:
         return await self._forward("POST", f"/v1/{request.match_info['kind']}", body, token)
 
     async def _post_notice(self, request: web.Request) -> web.Response:
-        token, remark = _authorization(request), await json_body(request, OperatorRemark)
+        token, remark = await self._read(request, OperatorRemark)
         return await self._forward("POST", "/v1/notices", msgspec.to_builtins(remark), token)
 
     async def _end(self, request: web.Request) -> web.Response:
-        token, remark = _authorization(request), await json_body(request, OperatorRemark)
+        token, remark = await self._read(request, OperatorRemark)
         path = f"/v1/{request.match_info['kind']}/{segment(request.match_info['id'])}?{urlencode({'by': remark.by})}"
         return await self._forward("DELETE", path, None, token)
 
@@ -72,19 +81,3 @@ class ActionRoutes:
         if response.status < 300:
             self._on_change()
         return web.Response(body=response.body, status=response.status, content_type="application/json")
-
-
-def _authorization(request: web.Request) -> str:
-    """Return the request's ``Authorization`` header. Raise :class:`RequestRejected` if it is cross-site or has no bearer token.
-
-    Browsers name the origin in ``Sec-Fetch-Site`` (W3C Fetch Metadata), but only over HTTPS and on loopback. Elsewhere
-    another site still cannot send ``Authorization``, because the console grants no CORS preflight.
-    """
-    if request.headers.get("Sec-Fetch-Site", "same-origin") != "same-origin":
-        raise RequestRejected(403, "not_from_here", "other sites may not write")
-    header = request.headers.get("Authorization", "")
-    if not header.lower().startswith("bearer ") or not header.isprintable():
-        raise RequestRejected(
-            401, "unauthorized", "send the token of cfa.operator_token_file, in UTF-8, as Authorization: Bearer TOKEN"
-        )
-    return header

@@ -13,13 +13,15 @@ from prometheus_client import CollectorRegistry
 
 from dashboards.config import ConsoleConfig
 from dashboards.console.actions import ActionRoutes
-from dashboards.console.engine_client import AlarmEngineClient, EngineResponse
+from dashboards.console.engine_client import AlarmEngineClient, EngineResponse, Unavailable
 from dashboards.console.histories import HistoryCache
+from dashboards.console.link_pages import LinkPages
 from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import OperatorPages
 from dashboards.console.pings import PingRoutes
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
+from dashboards.console.visitors import Visitors
 from dashboards.status.routes import StatusPage
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.listener import ListenerOptions, listening
@@ -61,52 +63,60 @@ class Console:
         self._config = config
         self._engine = engine
         self._metrics = metrics
-        self._access = access
+        self._visitors, self._renderer = Visitors(config, engine, access), Renderer(config, engine)
+        self._links = LinkPages(engine, self._renderer, self._visitors)
         self._static_files = {file.name: file for file in (HERE / "static").iterdir()}
 
     def application(self) -> web.Application:
         """Build the aiohttp application with all routes."""
         app = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
         app.on_response_prepare.append(_add_default_headers)
-        renderer, histories = Renderer(self._config, self._engine), HistoryCache(self._engine)
+        renderer, histories = self._renderer, HistoryCache(self._engine)
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
         StatusPage(self._config, self._engine.get).add_routes(app.router)
-        ActionRoutes(self._engine, renderer.clear_cache).add_routes(app.router)
+        self._links.add_routes(app.router)
+        ActionRoutes(self._engine, self._visitors, renderer.clear_cache).add_routes(app.router)
         PingRoutes(self._engine).add_routes(app.router)
         app.router.add_get("/api/health", self._health)
         for path in PROXIED_QUERY_PARAMETERS:
             app.router.add_get(path, self._proxy)
         app.router.add_get("/metrics", self._own_metrics)
         app.router.add_get("/static/{name:.+}", self._static)
+        app.router.add_get("/ack/static/{name}", self._static)  # the pages of links bypass every login
         return app
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Check the login, run the handler, and turn HTTP errors into JSON responses."""
         try:
-            if request.match_info.http_exception is None and self._needs_login(request):
-                self._access.check(request)
+            is_read = request.match_info.http_exception is None and request.method in READ_METHODS
+            if is_read and not await self._visitors.may_read(request):
+                return self._ask_for_login(request)
             return await handler(request)
         except RequestRejected as refused:
             self._metrics.count_rejection(f"http_{refused.status}")
-            if refused.status != 401 or request.method not in READ_METHODS:
-                raise
-            detail = "log in with any user name, and the token of console.read_token_file as the password"
-            response = RequestRejected(401, refused.code, detail).to_response()
-            response.headers["WWW-Authenticate"] = LOGIN_CHALLENGE
-            return response
+            raise
+        except Unavailable as error:  # nobody can say whose session this is
+            return self._links.unavailable(request, error)
         except web.HTTPException as http_error:
             if http_error.status >= 400:
                 self._metrics.count_rejection(f"http_{http_error.status}")
                 return web.json_response({"error": http_error.reason, "path": request.path}, status=http_error.status)
             raise
 
-    def _needs_login(self, request: web.Request) -> bool:
-        """Return True for reads other than the public status page. Actions and pings carry their own token."""
-        section = request.rel_url.parts[1:2]
-        is_published = bool(self._config.public_services) and section == ("status",)
-        return request.method in READ_METHODS and not is_published and section != ("ping",)
+    def _ask_for_login(self, request: web.Request) -> web.Response:
+        """Refuse a reader. A private console makes the browser ask for a token only on request."""
+        self._metrics.count_rejection("http_401")
+        if self._config.private:
+            detail = "Open your sign-in link in this browser. To make one, run: fivenines users add NAME"
+            response = self._links.page(request, "Please sign in", detail, 401, is_private=True)
+        else:
+            detail = "log in with any user name, and the token of console.read_token_file as the password"
+            response = RequestRejected(401, "unauthorized", detail).to_response()
+        wants_password = self._config.read_token_file or request.path == "/token"
+        response.headers["WWW-Authenticate"] = LOGIN_CHALLENGE if wants_password else 'Bearer realm="fivenines"'
+        return response
 
     async def _static(self, request: web.Request) -> web.FileResponse:
         """Serve a static file. Only names that existed at startup reach the file system."""

@@ -8,7 +8,7 @@ import logging
 import time
 from collections import OrderedDict
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -19,6 +19,7 @@ import msgspec
 
 from dashboards.console.payloads.incidents import Incident, parse_incident
 from dashboards.console.payloads.monitoring import EnginePair, Monitoring
+from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.ping import PING_PATH, PingRequest
@@ -105,18 +106,29 @@ class AlarmEngineClient:
                 raise Standby(pair)
 
     async def send_action(self, method: str, path: str, body: object, authorization: str) -> EngineResponse:
-        """Send an action with the operator's own token, never the console's. Raises :class:`Unavailable`.
+        """Send a request with the operator's token or session, never the console's read token. Raises :class:`Unavailable`.
 
         The ``Origin`` header marks the request as coming from a web page. Otherwise an alarm engine without a token
         would trust the console as a local program.
         """
         headers = {"Authorization": authorization, "Origin": "null"}
         async with self._request(method, path, headers, LONG_TIMEOUT_SECONDS, body) as response:
-            if response.ok:
+            if response.ok and method != "GET":
                 self._cache = OrderedDict(
                     (cached_path, entry) for cached_path, entry in self._cache.items() if not entry[1].done()
                 )
             return EngineResponse(response.status, await response.read())
+
+    async def call(self, method: str, path: str, body: object, authorization: str, kind: type[PayloadT]) -> PayloadT:
+        """Like :meth:`send_action`, but decode the response, and raise the engine's refusal as ``RequestRejected``."""
+        response = await self.send_action(method, path, msgspec.to_builtins(body), authorization)
+        if response.status != 200:
+            await self._raise_if_standby()
+        if 400 <= response.status < 500:
+            with suppress(msgspec.DecodeError, KeyError):
+                refusal = msgspec.json.decode(response.body, type=dict[str, str])
+                raise RequestRejected(response.status, refusal["error"], refusal["detail"])
+        return _decode(response, kind, path)
 
     async def send_ping(self, ping: PingRequest) -> EngineResponse:
         """Forward a job's ping. Raises :class:`Unavailable`."""

@@ -63,10 +63,14 @@ class AccessPolicy:
     def check(self, request: web.Request) -> None:
         """Raise :class:`RequestRejected` unless the client may read (GET, HEAD) or write (any other method)."""
         if request.method not in READ_METHODS:
-            if not self.may_write(request):
-                raise self._write_rejection()
+            self.check_write(request)
         elif request.path not in self.public and not self.may_read(request):
             raise _unauthorized(self.read)
+
+    def check_write(self, request: web.Request) -> None:
+        """Raise :class:`RequestRejected` unless the client may write, whatever its method."""
+        if not self.may_write(request):
+            raise self._write_rejection()
 
     @web.middleware
     async def guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -78,7 +82,7 @@ class AccessPolicy:
         """Return True if reading is open, or a valid token is sent as bearer token or as Basic auth password."""
         if self.read.file is None:
             return True
-        presented = _credentials(request, "bearer") or _password(request)
+        presented = presented_token(request)
         return self.read.matches(presented) or self.write.matches(presented)
 
     def may_write(self, request: web.Request) -> bool:
@@ -99,6 +103,11 @@ class AccessPolicy:
             return _unauthorized(self.write)
         detail = f"other machines and web pages may not write without a token: set {self.write.setting}"
         return RequestRejected(403, "not_from_here", detail)
+
+
+def presented_token(request: web.Request) -> bytes:
+    """Return the token that is sent for reading: as a bearer token, or as the password of Basic auth."""
+    return _credentials(request, "bearer") or _password(request)
 
 
 def is_loopback(remote: str | None) -> bool:

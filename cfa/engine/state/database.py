@@ -32,6 +32,8 @@ from cfa.engine.state.job_rows import SCHEMA as _JOBS
 from cfa.engine.state.job_rows import JobRows
 from cfa.engine.state.outage_rows import create_outages, read_outages, save_outages
 from cfa.engine.state.outbox_rows import OutboxRows
+from cfa.engine.state.people_rows import SCHEMA as _PEOPLE
+from cfa.engine.state.people_rows import PeopleRows
 from cfa.engine.state.replica_rows import ReplicaRows
 from cfa.engine.state.report_rows import ReportRows
 from cfa.engine.state.salvage import UNREADABLE
@@ -115,7 +117,7 @@ class Commit:
     has_seen_restore: bool = False
 
 
-class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, ReportRows, ReplicaRows):
+class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, ReportRows, PeopleRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
     Its methods block; call them as ``await store.run(store.apply, …)``.
@@ -246,7 +248,8 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
         return 0.0 if row is None else float(row[0])
 
     def mark_restored(self, now: float) -> None:
-        """Record that this database came from a backup, and so lacks whatever happened since."""
+        """Record that this database came from a backup, and so lacks whatever happened since, such as a user's removal."""
+        self._end_all_access()
         self._db.executemany("INSERT OR REPLACE INTO meta VALUES (?, ?)", [("restored_at", now), ("restore_unseen", 1)])
 
     def forget_cursor(self) -> None:
@@ -287,6 +290,12 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
         row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (incident_id,)).fetchone()
         return None if row is None else msgspec.json.decode(row[0], type=Incident)
 
+    def notification(self, incident: str, notify: str, n: int, destination: str) -> Notification | None:
+        """Return one stored notification, or None."""
+        query = "SELECT body FROM outbox WHERE incident = ? AND notify = ? AND n = ? AND destination = ?"
+        row = self._db.execute(query, (incident, notify, n, destination)).fetchone()
+        return None if row is None else msgspec.json.decode(row[0], type=Notification)
+
     def outages(self, since: float) -> list[RecordedOutage]:
         """Return the services' outages that ended after ``since``."""
         return read_outages(self._db, since)
@@ -318,7 +327,7 @@ def _create_schema(database: sqlite3.Connection) -> None:
     database.executescript(_SCHEMA)
     if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
         database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-    database.executescript(_LATER_INDEXES + _ACTIONS + _TABLES + _JOBS)
+    database.executescript(_LATER_INDEXES + _ACTIONS + _TABLES + _JOBS + _PEOPLE)
     create_outages(database)
 
 

@@ -1,4 +1,4 @@
-// The operator's buttons. The token stays in this browser and travels in a header, never in a cookie or an address.
+// The operator's buttons. Without a sign-in they ask for the token, which stays in this browser and travels in a header, never in a cookie or an address.
 import { refresh } from "./live.js";
 
 const KEY = "fivenines.operator";
@@ -7,6 +7,8 @@ const ROOT = location.origin + new URL("..", import.meta.url).pathname; // a pro
 const element = (id) => document.getElementById(id);
 const fields = (form) => Object.fromEntries(new FormData(form));
 const operator = () => JSON.parse(sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY));
+const readSession = () => fetch(`${ROOT}api/session`).then((response) => response.json()).catch(() => ({}));
+let session = {};
 let chosen; // the data of the button that opened a dialog; the button itself may be gone by now
 let busy = false;
 let toastTimer;
@@ -15,7 +17,12 @@ function remember(who) {
   sessionStorage.removeItem(KEY);
   localStorage.removeItem(KEY);
   if (who) (who.remember ? localStorage : sessionStorage).setItem(KEY, JSON.stringify(who));
-  element("sign-out").hidden = !who;
+  showSession();
+}
+
+function showSession() {
+  element("sign-out").hidden = !(operator() || session.can_sign_out);
+  element("user").textContent = session.user ? `Signed in as ${session.user.name} (${session.user.role})` : "";
 }
 
 function toast(text) {
@@ -43,17 +50,18 @@ async function signIn(error) {
 
 // Whether it was done: false if the user did not sign in. Throws the reason of a refusal.
 async function post(path, body, error = "") {
-  const who = operator() ?? (await signIn(error));
-  if (!who) return false;
-  const token = String.fromCharCode(...new TextEncoder().encode(who.token.trim())); // a header takes bytes
+  session = error ? {} : await readSession();
+  const who = session.user ? null : operator() ?? (await signIn(error));
+  if (!who && !session.user) return false;
+  const token = who && String.fromCharCode(...new TextEncoder().encode(who.token.trim())); // a header takes bytes
   const response = await fetch(ROOT + path, {
     method: "POST",
-    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
-    body: JSON.stringify({ ...body, by: who.by.trim() }),
+    headers: { ...(who && { Authorization: `Bearer ${token}` }), "Content-Type": "application/json" },
+    body: JSON.stringify({ ...body, by: who?.by.trim() ?? session.user.name }),
   });
   if (response.status === 401) {
     remember(null);
-    return post(path, body, "The alarm engine does not accept this token.");
+    return post(path, body, who ? "The alarm engine does not accept this token." : "Your session has ended.");
   }
   remember(who);
   if (response.ok) return true;
@@ -111,5 +119,13 @@ document.addEventListener("submit", (event) => {
   else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope), severity: chosen.severity }), chosen.done, form);
 });
 
-element("sign-out").hidden = !operator();
-element("sign-out").addEventListener("click", () => remember(null));
+element("sign-out").addEventListener("click", async () => {
+  remember(null);
+  if (!session.can_sign_out) return;
+  await fetch(`${ROOT}api/session/end`, { method: "POST" });
+  location.reload();
+});
+
+showSession();
+session = await readSession();
+showSession();

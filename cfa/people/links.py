@@ -1,0 +1,82 @@
+"""Sign the link with which one destination acknowledges a page, and find the alerts that it covers (pure)."""
+
+import base64
+import hmac
+from collections.abc import Container
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+import msgspec
+
+from cfa.delivery.owed import Tracked
+from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.notification import Notification
+from fivenines_core.model.renames import Renames
+
+LINK_SECONDS = 86_400
+KINDS = ("slack", "smtp", "apprise")
+"""The destinations that people read. Logs and programs get no link, and pagers have their own acknowledgement."""
+
+
+class SignedLink(NamedTuple):
+    """The notification that a link stands for."""
+
+    incident: str
+    notify: str
+    n: int
+    destination: str
+    expires_at: int
+
+
+@dataclass(frozen=True, slots=True)
+class LinkSigner:
+    """Signs the notifications of these ``destinations`` as they are sent, so that no link is ever stored."""
+
+    key: str
+    destinations: Container[str]
+
+    def sign(self, sent: Notification) -> Notification:
+        """Return a notification with its link."""
+        if sent.destination not in self.destinations:
+            return sent
+        link = SignedLink(sent.incident.id, sent.notify, sent.n, sent.destination, int(sent.at) + LINK_SECONDS)
+        payload = base64.urlsafe_b64encode(msgspec.msgpack.encode(link)).decode().rstrip("=")
+        return replace(sent, link=f"{payload}.{self._signature(payload)}")
+
+    def verify(self, text: str) -> SignedLink | None:
+        """Return what a link stands for, or None unless this key signed exactly this text."""
+        payload, _, signature = text.partition(".")
+        if not (text.isascii() and hmac.compare_digest(signature, self._signature(payload))):
+            return None
+        return msgspec.msgpack.decode(base64.urlsafe_b64decode(f"{payload}=="), type=SignedLink)
+
+    def _signature(self, payload: str) -> str:
+        return hmac.new(self.key.encode(), payload.encode(), "sha256").hexdigest()[:32]
+
+
+def covered_alerts(sent: Notification, tracked: Tracked, destination: str, renames: Renames) -> list[AlertStatus]:
+    """Return a destination's alerts that still fire: those of the message, and those that its page has stood for since.
+
+    A failure that has come back since the message is another outage.
+    """
+    record, incident = tracked.records.get(destination), tracked.incident
+    if record is None or len(incident.earlier) != len(sent.incident.earlier):
+        return []
+    reported = [told for told in sent.told if told.stage != "resolved"]
+    named, pages = {renames.name(told.service) for told in reported}, {told.page_sent_at for told in reported} - {0.0}
+    earlier = {renames.name(part.service): len(part.earlier) for part in sent.incident.affected}
+    covered = []
+    for told in record.open:
+        alert, part = tracked.alerts.get(told.service), tracked.parts.get(told.service)
+        returns = incident.returns_of(part)
+        has_come_back = (returns and returns.since > sent.at) or (
+            part and len(part.earlier) > earlier.get(part.service, 0)
+        )
+        if (
+            alert
+            and alert.phase == "firing"
+            and not has_come_back
+            and (told.service in named or told.page_sent_at in pages)
+        ):
+            covered.append(alert)
+    return covered

@@ -1,0 +1,178 @@
+"""HTTP endpoints for users, sessions and acknowledgement links (shell).
+
+Links and sessions travel in bodies and headers, never in a path that might be logged.
+"""
+
+import time
+from collections import deque
+from collections.abc import Awaitable, Callable
+
+import msgspec
+from aiohttp import web
+
+from cfa.engine.engine import Engine
+from cfa.engine.state.database import StateStore
+from cfa.engine.state.people_rows import LINK_SECONDS
+from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS, OperatorAction
+from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.notification import Notification
+from cfa.messages.compose import compose
+from cfa.messages.message import MessageContext
+from cfa.people.links import LinkSigner, covered_alerts
+from fivenines_core.io.access import READ_METHODS, AccessPolicy
+from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, Role, SignIn, User
+
+OWN_PROOF_PATHS = ("/v1/sign-in", "/v1/session", "/v1/acknowledge")
+"""These routes check a link or a session themselves."""
+MAX_FAILURES_PER_MINUTE = 10
+_LINK_PROBLEMS = {
+    "unknown": (404, "This sign-in link is not valid: it was cut off, altered or withdrawn"),
+    "used": (410, "This sign-in link has been used already"),
+    "expired": (410, "This sign-in link has expired"),
+}
+
+
+class _NewUser(msgspec.Struct, forbid_unknown_fields=True):
+    name: str
+    role: Role | None = None
+
+
+class _Author(msgspec.Struct):
+    by: str = ""
+
+
+class PeopleApi:
+    """Decides who may use the API, and serves the routes about people. ``submit`` applies an operator's action."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        store: StateStore,
+        access: AccessPolicy,
+        submit: Callable[[OperatorAction], Awaitable[object]],
+    ) -> None:
+        self._engine, self._store, self._access, self._submit = engine, store, access, submit
+        self._failures: deque[tuple[float, object]] = deque(maxlen=1_000)
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Add the routes to ``router``."""
+        router.add_get("/v1/users", self._list_users)
+        router.add_post("/v1/users", self._add_user)
+        router.add_delete("/v1/users/{name:[^/]+}", self._remove_user)
+        router.add_post("/v1/sign-in", self._sign_in)
+        router.add_get("/v1/session", self._show_session)
+        router.add_delete("/v1/session", self._sign_out)
+        router.add_post("/v1/acknowledge", self._acknowledge)
+
+    async def authorize(self, request: web.Request) -> None:
+        """Raise :class:`RequestRejected` unless a token or a session allows the request. Only the token manages users."""
+        if request.path.startswith("/v1/users"):
+            self._access.check_write(request)
+        elif not _session_of(request):
+            self._access.check(request)
+        elif (user := await self._user(request)) and request.method not in READ_METHODS:
+            if user.role != "operator":
+                raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
+            by = request.query.get("by") if request.method == "DELETE" else (await json_body(request, _Author)).by
+            if by != user.name:
+                raise RequestRejected(403, "other_name", f"by must be the name of the session, {user.name}")
+
+    async def _session_user(self, request: web.Request) -> User | None:
+        return await self._store.run(self._store.use_session, _session_of(request), self._engine.now())
+
+    async def _user(self, request: web.Request) -> User:
+        if user := await self._session_user(request):
+            return user
+        raise RequestRejected(401, "session_ended", "your session has ended; ask for a new sign-in link")
+
+    # --- Users and sessions ---
+
+    async def _list_users(self, _: web.Request) -> web.Response:
+        return json_response({"users": await self._store.run(self._store.users)})
+
+    async def _add_user(self, request: web.Request) -> web.Response:
+        body, now = await json_body(request, _NewUser), self._engine.now()
+        name = body.name.strip()
+        if not (name.strip(".") and name.isprintable() and len(name) <= MAX_AUTHOR_CHARACTERS):
+            raise RequestRejected(422, "bad_value", f"a name has 1 to {MAX_AUTHOR_CHARACTERS} printable characters")
+        user, link = await self._store.run(self._store.add_user, name, body.role, now)
+        url = f"{self._engine.config.console_url.rstrip('/')}/signin/{link}"
+        return json_response({"name": user.name, "role": user.role, "url": url, "expires_at": now + LINK_SECONDS}, 201)
+
+    async def _remove_user(self, request: web.Request) -> web.Response:
+        name = request.match_info["name"].strip()
+        if not await self._store.run(self._store.remove_user, name):
+            raise RequestRejected(404, "unknown_user", f"there is no user {name!r}; see: fivenines users")
+        return json_response({"name": name})
+
+    async def _sign_in(self, request: web.Request) -> web.Response:
+        body, at = await json_body(request, LinkRequest), time.monotonic()
+        client = (request.remote, body.client)
+        if sum(at - failed_at < 60 and who == client for failed_at, who in self._failures) >= MAX_FAILURES_PER_MINUTE:
+            raise RequestRejected(429, "too_many", "Too many sign-ins have failed. Try again in a minute.")
+        result = await self._store.run(self._store.open_link, body.link, self._engine.now(), confirm=body.confirm)
+        if isinstance(result, str):
+            self._failures.append((at, client))
+            status, text = _LINK_PROBLEMS[result]
+            raise RequestRejected(status, f"link_{result}", f"{text}. Ask for a new one (fivenines users add NAME).")
+        return json_response(SignIn(*result))
+
+    async def _show_session(self, request: web.Request) -> web.Response:
+        if _session_of(request):
+            return json_response(await self._user(request))
+        self._access.check_write(request)
+        return json_response(User("", "operator"))
+
+    async def _sign_out(self, request: web.Request) -> web.Response:
+        await self._store.run(self._store.end_session, _session_of(request))
+        return json_response({})
+
+    # --- One tap ---
+
+    async def _acknowledge(self, request: web.Request) -> web.Response:
+        """Show a link's message, or acknowledge its alerts as the signed-in user or else as the destination."""
+        body, config, user = (
+            await json_body(request, LinkRequest),
+            self._engine.config,
+            await self._session_user(request),
+        )
+        sent, alerts = await self._open_link(body.link)
+        waiting = [alert.service for alert in alerts if alert.acknowledged_at is None]
+        if body.confirm and not waiting:
+            raise RequestRejected(409, "link_used", "This page has been acknowledged already.")
+        if body.confirm:
+            by = user.name if user else config.inventory.destination_title(sent.destination)[:MAX_AUTHOR_CHARACTERS]
+            services = tuple(filter(None, waiting))
+            await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
+        message = compose(sent, MessageContext(config.console_url, config.inventory))
+        facts = [row[:2] for row in (*message.services, *message.facts)]
+        return json_response(
+            LinkedPage(sent.incident.id, message.title, message.lead, facts, body.confirm or not waiting)
+        )
+
+    async def _open_link(self, text: str) -> tuple[Notification, list[AlertStatus]]:
+        store, engine = self._store, self._engine
+        link = LinkSigner(await store.run(store.signing_key), ()).verify(text)
+        if link is None or (sent := await store.run(store.notification, *link[:4])) is None:
+            raise RequestRejected(404, "link_unknown", "This link is not valid: it was cut off, altered or withdrawn.")
+        if engine.now() >= link.expires_at:
+            raise RequestRejected(410, "link_expired", "This link has expired. Use that of the latest reminder.")
+        await engine.committer.commit_due(())  # just after a start, this loads the open incidents
+        planner = engine.committer.planner
+        tracked, destination = (
+            planner.tracked.get(link.incident),
+            planner.routes.name_for(sent.destination, sent.address),
+        )
+        if destination is None:
+            raise RequestRejected(410, "link_withdrawn", "This link's destination no longer gets pages.")
+        if tracked and (alerts := covered_alerts(sent, tracked, destination, engine.config.inventory.renames)):
+            return sent, alerts
+        raise RequestRejected(
+            410, "link_ended", "This link ended with its outage. A later one has a message of its own."
+        )
+
+
+def _session_of(request: web.Request) -> str:
+    scheme, _, session = request.headers.get("Authorization", "").partition(" ")
+    return session if scheme == SESSION_SCHEME else ""

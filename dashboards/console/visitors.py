@@ -1,0 +1,114 @@
+"""Find out who sends a request to the console: by a token, a session's cookie, or a trusted proxy's headers (shell)."""
+
+import contextlib
+import ipaddress
+import re
+
+from aiohttp import web
+
+from dashboards.config import ConsoleConfig
+from dashboards.console.engine_client import AlarmEngineClient
+from fivenines_core.io.access import AccessPolicy, presented_token
+from fivenines_core.io.responses import RequestRejected
+from fivenines_core.io.secret_file import read_token
+from fivenines_core.wire.people import SESSION_SCHEME, User
+
+OPEN_SECTIONS = ("ack", "signin", "ping")
+"""Their routes carry their own proof."""
+COOKIE_SECONDS = 400 * 86_400
+"""The longest that browsers allow. The alarm engine ends a session that is idle."""
+
+
+class Visitors:
+    """The console's rules for who may read and act. It remembers nobody, so a removal takes effect at once."""
+
+    def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient, access: AccessPolicy) -> None:
+        self._config, self._engine, self._access = config, engine, access
+        # The consoles of several regions may differ only in their ports, which cookies ignore.
+        self._cookie = "fivenines_session" + re.sub(r"[^A-Za-z0-9]", "_", f"_{config.region}" if config.region else "")
+
+    def session_of(self, request: web.Request) -> str:
+        """Return the ``Authorization`` that passes a browser's session on to the alarm engine; "" without one."""
+        session = request.cookies.get(self._cookie, "")
+        return f"{SESSION_SCHEME} {session}" if session.isascii() and session.isalnum() else ""
+
+    def set_session(self, request: web.Request, response: web.Response, session: str) -> None:
+        """Keep a session in the browser, or with "" remove it."""
+        schemes = (request.scheme, request.headers.get("X-Forwarded-Proto", ""), request.headers.get("Origin", ""))
+        is_https, seconds = any(each.startswith("https") for each in schemes), COOKIE_SECONDS if session else 0
+        response.set_cookie(self._cookie, session, max_age=seconds, httponly=True, samesite="Lax", secure=is_https)
+
+    def proxy_user(self, request: web.Request) -> User | None:
+        """Return the user whom a trusted proxy names. Routes that bypass its login ignore its headers."""
+        login = self._config.login
+        if login is None or _section(request) in (*OPEN_SECTIONS, "status") or login.user_header not in request.headers:
+            return None
+        address = ipaddress.ip_address(request.remote or "::")
+        if not any(address in network for network in login.trusted_proxies):
+            detail = f"{login.user_header} came from {address}, which is not in console.login.trusted_proxies"
+            raise RequestRejected(403, "untrusted_proxy", detail)
+        name, *others = request.headers.getall(login.user_header)
+        if others or not name.isprintable():
+            raise RequestRejected(403, "untrusted_proxy", f"the proxy must replace {login.user_header} with one name")
+        groups = ",".join(request.headers.getall(login.groups_header or "", ())).split(",")
+        own = {each.strip().lower() for each in (name, *groups)} - {""}
+        return User(name, "viewer" if own.isdisjoint(map(str.lower, login.operators)) else "operator") if name else None
+
+    async def _ask(self, authorization: str) -> User | None:
+        """Return whose session or token this is. Raises ``Unavailable``."""
+        try:
+            return await self._engine.call("GET", "/v1/session", None, authorization, User) if authorization else None
+        except RequestRejected:
+            return None
+
+    async def user(self, request: web.Request) -> User | None:
+        """Return the person who is signed in."""
+        return self.proxy_user(request) or await self._ask(self.session_of(request))
+
+    async def may_read(self, request: web.Request) -> bool:
+        """Return whether a request may see its page."""
+        config, section = self._config, _section(request)
+        is_published = section in OPEN_SECTIONS or (section == "status" and bool(config.public_services))
+        if self.proxy_user(request) or is_published or request.path in self._access.public:
+            return True
+        if self._access.may_read(request) and (config.read_token_file or not config.private):
+            return True
+        token = presented_token(request).decode(errors="replace")
+        is_usable = config.private and token and token.isprintable()
+        return bool(await self.user(request) or (is_usable and await self._ask(f"Bearer {token}")))
+
+    async def operator(self, request: web.Request) -> tuple[str, str]:
+        """Return the ``Authorization`` for an action, and the verified name; the holder of the token types one.
+
+        Another site cannot send the token, because the console grants no CORS preflight. But browsers add cookies.
+        """
+        proxied, header = self.proxy_user(request), request.headers.get("Authorization", "")
+        has_token = header.lower().startswith("bearer ") and header.isprintable() and not proxied
+        if "Sec-Fetch-Site" in request.headers or not has_token:
+            check_origin(request)
+        if has_token:
+            return header, ""
+        if (user := await self.user(request)) is None:
+            detail = "sign in, or send the token of cfa.operator_token_file, in UTF-8, as Authorization: Bearer TOKEN"
+            raise RequestRejected(401, "unauthorized", detail)
+        if user.role != "operator":
+            raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
+        return self._own_token() if proxied else self.session_of(request), user.name
+
+    def _own_token(self) -> str:
+        with contextlib.suppress(OSError, ValueError):
+            if self._config.login and self._config.login.token_file:
+                return f"Bearer {read_token(self._config.login.token_file)}"
+        raise RequestRejected(503, "token_unreadable", "console.login.token_file must hold the operator's token")
+
+
+def check_origin(request: web.Request) -> None:
+    """Reject a write from another site's page. Browsers send ``Sec-Fetch-Site`` only over HTTPS and on loopback."""
+    site, origin = request.headers.get("Sec-Fetch-Site"), request.headers.get("Origin")
+    is_own_host = origin is None or origin.partition("//")[2] in (request.host, request.headers.get("X-Forwarded-Host"))
+    if not (site == "same-origin" if site else is_own_host):
+        raise RequestRejected(403, "not_from_here", "other sites may not write; a proxy must pass the Host header on")
+
+
+def _section(request: web.Request) -> str:
+    return "".join(request.rel_url.parts[1:2])
