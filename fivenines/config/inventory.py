@@ -78,12 +78,13 @@ def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[
     """Yield each destination's name and title. A name that the user chose is kept, after the team if there is one."""
     for name, destination in destinations_by_name(cfa.destinations).items():
         owner, channel = inventory.teams.get(destination.team, destination.team), name
-        if name != LOG_NAME and (generated := re.fullmatch(rf"(?:(.+)-)?{destination.kind}(?:-(\d+))?", name)):
+        if generated := re.fullmatch(rf"(?:(.+)-)?{destination.kind}(?:-(\d+))?", name):
             service = inventory.renames.name(generated[1] or "")
             if generated[1] in (None, f"team-{destination.team}") or (not owner and service in inventory.services):
                 owner = owner or inventory.title_of(service)
                 channel = f"{_KIND_TITLES.get(destination.kind, destination.kind.title())} {generated[2] or ''}".strip()
-        yield name, f"{owner} ({channel})" if owner else channel
+        if name != LOG_NAME:
+            yield name, f"{owner} ({channel})" if owner else channel
 
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
