@@ -7,18 +7,20 @@ before the response is sent. See ``docs/reference/api.md``.
 import secrets
 import time
 from collections import deque
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Annotated, Any
 
 import msgspec
 from aiohttp import web
 
+from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
+from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Severity
 from cfa.incidents.recurrence import Repeat
-from cfa.incidents.silence import Mute, MuteKind
+from cfa.incidents.silence import Mute, MuteKind, exact_services
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
@@ -120,6 +122,10 @@ class OperatorApi:
         body = await parse_body(request, MuteBody)
         kind = _mute_kind(request)
         mute = self._build_mute(body, kind)
+        if mute.exclude:
+            inventory, region = self._engine.config.inventory, self._engine.config.region
+            needs = {name: own for name in inventory.services if (own := needs_under(mute, name, inventory, region))}
+            mute = replace(mute, needs=needs)
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
             return json_response(_mute_json(existing, self._engine.now()))  # a retry after a lost response
@@ -145,7 +151,7 @@ class OperatorApi:
         return Mute(
             id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
-            scope=body.scope,
+            scope=self._without_team(body.scope),
             operations=body.operations,
             severity=body.severity,
             starts_at=starts_at,
@@ -158,6 +164,18 @@ class OperatorApi:
             time_zone=zone,
             public_message=body.public_message.strip(),
         )
+
+    def _without_team(self, scope: dict[str, str]) -> dict[str, str]:
+        """Replace ``team`` with its present services, so that the mute's past stays when one of them moves."""
+        if "team" not in scope:
+            return scope
+        if "service" in scope:
+            raise RequestRejected(422, "bad_value", "a scope has either team or service; add one for each")
+        inventory, teams = self._engine.config.inventory, scope["team"].split(",")
+        names = [name for team in teams for name in team_services(inventory, team.strip(), 422)]
+        if not names:
+            raise RequestRejected(422, "bad_value", f"team {scope['team']} owns no service; name the services instead")
+        return {key: value for key, value in scope.items() if key != "team"} | {"service": exact_services(names)}
 
     async def _expire_mute(self, request: web.Request) -> web.Response:
         """Serve ``DELETE /v1/silences/ID`` and ``/v1/maintenance/ID``. ``?by=`` names the operator."""

@@ -88,6 +88,7 @@ class ServicesApi:
                 "region": self._engine.config.region,
                 "time_zone": inventory.time_zone,
                 "teams": dict(inventory.teams),
+                "team_services": inventory.services_of(team) if team else [],
                 "counts": board.count_by_state(counted),
                 "total": len(matches),
                 "services": [board.row(number) for number in matches[parse_page(request)]],

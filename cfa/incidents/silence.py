@@ -8,9 +8,10 @@ A mute suppresses only notifications; measuring and recording continue. An incid
 notifies at once.
 """
 
+import glob
 import re
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from math import inf
 from types import MappingProxyType
@@ -62,6 +63,7 @@ class Mute:
     downtime does not count. ``exclusion`` is the number of the collector's record that also sets its probes aside.
     With ``repeat``, the start and end describe the first window, which recurs at the same local time in ``time_zone``
     until the mute is ended. ``comment`` is private, and the status page shows a window's ``public_message``.
+    ``needs`` has what other services needed of an excluded window's when it was added, so that past figures stay.
     """
 
     id: str
@@ -80,6 +82,7 @@ class Mute:
     repeat: Repeat | None = None
     time_zone: str | None = None
     public_message: str = ""
+    needs: dict[str, list[str]] = field(default_factory=dict)
 
     @property
     def over_at(self) -> float:
@@ -123,6 +126,11 @@ class Mute:
 def patterns_in(key: str, value: str) -> list[str]:
     """Return the patterns in one value of a mute's scope. Commas outside brackets separate those of ``service``."""
     return [pattern.strip() for pattern in re.split(r",(?![^\[]*\])", value)] if key == "service" else [value]
+
+
+def exact_services(names: Collection[str]) -> str:
+    """Return the value of ``service`` that matches exactly these names."""
+    return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
 
 def matches(key: str, value: str, name: str) -> bool:

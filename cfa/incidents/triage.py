@@ -7,6 +7,7 @@ replay reproduces it.
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from math import inf
 from typing import Any
 
 import msgspec
@@ -15,6 +16,7 @@ from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.actions import ANNOTATIONS, OperatorAction
 from cfa.incidents.alert_status import OUTLASTED, RESTORED, AlertStatus, Cause
 from cfa.incidents.flapping import STAYS_DOWN
+from cfa.incidents.followers import Follower, NeededService, needs_under
 from cfa.incidents.incident import FIGURES, AffectedService, Incident, IncidentEvent, Severity
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
 from cfa.incidents.triaged import TriagedIncident
@@ -35,12 +37,14 @@ class Evidence:
     * ``explaining_ids``: the other incidents that have paged for the same failures by a time. They act as mutes.
     * ``is_failing``: whether an alert fails now, by a result that is not older than a time.
     * ``is_watched``: whether an alert has results that still say something at a time.
+    * ``needed``: what the checks of a service say about it.
     """
 
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]]
     explaining_ids: Callable[[Incident, float], Iterable[str]] = lambda *_: ()
     is_failing: Callable[[Incident, str, float], bool] = lambda *_: True
     is_watched: Callable[[Incident, str, float], bool] = lambda *_: True
+    needed: Callable[[str], NeededService] = lambda _: NeededService()
 
 
 class Triage:
@@ -139,13 +143,19 @@ class Triage:
         else:
             muting = self._covering(incident.scope, incident.severity, incident.operations, at)
             muting += () if alert.has_paged else self._evidence.explaining_ids(incident, at)
+        windows = self._windows_on_needs(incident, alert, at)
+        if windows:
+            follower = self._follower(incident, alert, part, at)
+            muting += {each.id for each, name in windows if follower.is_covered(each, self._needed(name), at)}
         if muting:
-            return replace(alert, muted_by=tuple(sorted(muting)), unmuted_at=None)
+            return replace(alert, muted_by=tuple(sorted(set(muting))), unmuted_at=None)
         if not alert.muted_by or alert.phase == "ended":
             return alert
         reason, since = self._unmute_reason(alert.muted_by, at), alert.unmuted_at or at
         if reason != BROADER and not self._evidence.is_failing(incident, alert.service, since):
             return replace(alert, unmuted_at=since)
+        if any(window.id in alert.muted_by for window, _ in windows):
+            reason = "not_explained"
         alert, call = replace(alert, muted_by=(), unmuted_at=None), triaged.call_for_page(part)
         is_handled = alert.acknowledged_at is not None and alert.paged_for == call and reason != BROADER
         return alert if call is None or is_handled else _paged(alert, reason, at, call)
@@ -183,6 +193,34 @@ class Triage:
         return bool(windows) and not any(window.covers(self.expand_scope(scope)) for window in windows)
 
     # --- Services that need others ---
+
+    def _windows_on_needs(self, incident: Incident, alert: AlertStatus, at: float) -> list[tuple[Mute, str]]:
+        """Return the active windows on services that a page's service needs, each with that service."""
+        mutes = self.active_mutes(at) if incident.severity == "page" else []
+        service, region = incident.service_of(alert), self.expand_scope({}).get("region", "") if mutes else ""
+        return [(mute, name) for mute in mutes for name in needs_under(mute, service, self._inventory, region)]
+
+    def _follower(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> Follower:
+        latest = incident.returns_of(part) or part or incident.job
+        since = (latest.since if latest else None) or incident.first_failure_at
+
+        def outlasts(recovered_at: float) -> bool:
+            due_at = recovered_at + self._page_after(alert)
+            return due_at < since or (due_at <= at and self._evidence.is_failing(incident, alert.service, due_at))
+
+        return Follower(alert, since, outlasts)
+
+    def _needed(self, name: str) -> NeededService:
+        """Return what a service's checks say, or else the pages of its job or its counters."""
+        if name in self._inventory.services and self._inventory.services[name].checks:
+            return self._evidence.needed(name)
+        pages = (incident for _, incident, _ in self._alerts_of([name]) if incident.severity == "page")
+        known = (page for page in pages if page.closed_at or self._evidence.is_failing(page, "", 0.0))
+        return NeededService([(page.first_failure_at, page.closed_at or inf) for page in known])
+
+    def _page_after(self, alert: AlertStatus) -> float:
+        service = self._inventory.services.get(alert.service)
+        return page_after(service, had_short_outage=False)[0] if service else 0.0
 
     def is_explaining(self, incident: Incident, alert: AlertStatus, at: float) -> bool:
         """Return whether an alert's page can stand for another's: it is not muted, and is seen to fail."""
@@ -222,8 +260,7 @@ class Triage:
             if cause.phase == "firing" and cause.has_paged
             if not cause.returns or self._evidence.is_failing(other, cause.service, 0.0)  # a return stays open for long
         }
-        service = self._inventory.services.get(alert.service)
-        wait = page_after(service, had_short_outage=False)[0] if service else 0.0
+        wait = self._page_after(alert)
         causes = tuple(
             Cause(cause.service, None if cause.service in failing else cause.recovered_at or at)
             for cause in alert.causes

@@ -19,6 +19,8 @@ from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 _NO_SHARES = IntervalShares()
+DOWN_SHARE = 0.5
+"""A needed service with fewer failures than this share excuses no downtime of others."""
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -126,7 +128,20 @@ class UptimeBook:
             if any(matches("service", pattern, name) for name in names)
             for work in own
         ]
+        planned += [
+            PlannedWork(*span, {})
+            for work in self.planned
+            for name in names
+            if name in work.needs
+            for span in self.down_spans(work.needs[name], work.start, work.end)
+        ]
         return Timeline(service, recorded, self._outages(service), shares, planned)
+
+    def down_spans(self, services: Iterable[str], start: float, end: float) -> list[Span]:
+        """Return the times in a period in which any of these services was down by its checks, planned or not."""
+        outages = (outage for name in services for outage in self._outages(self.inventory.renames.name(name)))
+        down = union(each[:2] for outage in outages for each in outage.stretches if each.share >= DOWN_SHARE)
+        return clip(down, start, end)
 
     def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
         """Return the share of a ledger's interval that failed beyond its recorded outages, in its unrecorded part.

@@ -16,12 +16,16 @@ _ALL_CHECKS = {("vantage", "canary"), ("operation", "check")}
 
 
 class PlannedWork(msgspec.Struct, frozen=True):
-    """A time in which failures within ``scope`` are planned. ``exclusion`` is a window's record in the ledger."""
+    """A time in which failures within ``scope`` are planned. ``exclusion`` is a window's record in the ledger.
+
+    ``needs`` maps other services to those within the scope whose downtime makes theirs planned too.
+    """
 
     start: float
     end: float
     scope: dict[str, str]
     exclusion: int | None = None
+    needs: dict[str, list[str]] = {}
 
     def covers(self, scope: Mapping[str, str]) -> bool:
         """Return whether a failure's scope lies inside its own."""
@@ -31,7 +35,9 @@ class PlannedWork(msgspec.Struct, frozen=True):
 def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork]:
     """Return the occurrences of maintenance that was added with ``--exclude``."""
     return [
-        PlannedWork(window.start, window.end, _without(window.mute.scope, "region"), window.mute.exclusion)
+        PlannedWork(
+            window.start, window.end, _without(window.mute.scope, "region"), window.mute.exclusion, window.mute.needs
+        )
         for window in windows
         if (window.mute.exclude or window.mute.exclusion is not None)
         and fnmatchcase(region, window.mute.scope.get("region", "*"))
@@ -52,7 +58,11 @@ def planned_work(
             work = [each for each in work if each not in own]
         elif exclusion.in_force and not own:
             work.append(PlannedWork(exclusion.start, exclusion.end, _scope_of(exclusion, renames)))
-    return [PlannedWork(round(each.start), round(min(each.end, at)), each.scope) for each in work if each.start < at]
+    return [
+        PlannedWork(round(each.start), round(min(each.end, at)), each.scope, needs=each.needs)
+        for each in work
+        if each.start < at
+    ]
 
 
 def _without(scope: Mapping[str, str], key: str) -> dict[str, str]:

@@ -12,8 +12,9 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.evaluator import Evaluator
+from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
-from cfa.incidents.silence import patterns_in
+from cfa.incidents.silence import Mute, patterns_in
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import is_note, open_incidents
 from cfa.services.window_counts import (
@@ -139,6 +140,16 @@ class ServiceStates:
                 for name in [pattern] if pattern in numbers else fnmatch.filter(numbers, pattern):
                     if name != self._store_name and mute.covers({"region": self._config.region, "service": name}):
                         self.state[numbers[name]], self.since[numbers[name]] = MAINTENANCE, mute.starts_at
+            for number in self.open if is_of_services else ():
+                if self._follows(number, mute):
+                    self.state[number], self.since[number] = MAINTENANCE, mute.starts_at
+
+    def _follows(self, number: int, window: Mute) -> bool:
+        """Return whether a service fails now, and a window on one that it needs covers that."""
+        name, failing = self._names[number], (each.incident for each in self.open[number] if each.fails)
+        alerts = (alert for incident in failing for alert in incident.alerts if incident.service_of(alert) == name)
+        is_muted = any(window.id in alert.muted_by for alert in alerts)
+        return is_muted and bool(needs_under(window, name, self._config.inventory, self._config.region))
 
     def _mark_incidents(self, number: int) -> None:
         """Set a service's state from the incidents in which it fails now.

@@ -152,9 +152,8 @@ def notification_summary(incident: Incident) -> str:
     Return "" if they are unknown, or if no notification is due because the incident is muted or has severity ``watch``.
     """
     if incident.told:
-        return (
-            f"notified: {', '.join(name + (' (pending)' if at is None else '') for name, at in incident.told.items())}"
-        )
+        told = ((incident.destination_titles.get(name, name), at) for name, at in incident.told.items())
+        return f"notified: {', '.join(title + (' (pending)' if at is None else '') for title, at in told)}"
     if incident.told is None or incident.severity == "watch" or incident.muted_by:
         return ""
     return f"nobody notified: no destination accepts {incident.severity}s"

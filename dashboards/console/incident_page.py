@@ -206,8 +206,8 @@ def _notified_fact(incident: Incident) -> Fact:
         if incident.severity == "watch":
             return Fact("Notified", "Nobody", "it is only recorded")
         return Fact("Notified", "Only the log", f"no other destination accepts {incident.severity}s")
-    reached = [name for name, at in incident.told.items() if at is not None]
-    waiting = [name for name in incident.told if name not in reached]
+    reached = [incident.destination_titles.get(name, name) for name, at in incident.told.items() if at is not None]
+    waiting = [incident.destination_titles.get(name, name) for name, at in incident.told.items() if at is None]
     detail = f"not delivered yet to {wording.listing(waiting)}" if waiting else "delivered"
     return Fact("Notified", wording.listing(reached) if reached else "Nobody yet", detail)
 

@@ -190,7 +190,7 @@ def problems(monitoring: Monitoring) -> list[str]:
         if not feed.ok
     ]
     messages += [
-        f"Destination {destination.name} accepts no notifications: {destination.last_error or 'no response'}"
+        f"Destination {monitoring.title_of(destination.name)} accepts no notifications: {destination.last_error or 'no response'}"
         for destination in monitoring.delivery.destinations
         if destination.broken
     ]

@@ -11,7 +11,7 @@ from urllib.parse import urlencode
 from aiohttp import web
 
 from dashboards.console import budget, evidence, incident_page, overview
-from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Standby, Unavailable
+from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident import narrowed
 from dashboards.console.payloads.incidents import Incident, Incidents, Notifications
@@ -64,8 +64,9 @@ class OperatorPages:
             _choice_param(request, "state", overview.STATES),
             _offset_param(request),
         )
-        is_first_screen = not (search or state or "offset" in request.query)
-        query, problem = _encode_query(q=search, state=state, offset=offset), None
+        team = await self._team(request)
+        is_first_screen = not (search or state or team or "offset" in request.query)
+        query, problem = _encode_query(q=search, state=state, team=team, offset=offset), None
         try:
             response = await self._read(f"/v1/services?{query}", Services)
             self._last_home_page = response if is_first_screen else self._last_home_page
@@ -84,9 +85,15 @@ class OperatorPages:
             self._fleet(is_reachable=not problem),
         )
         values = {"found": response, "now": response.at, "problem": problem, "rows": rows, "folded": folded}
-        paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
+        paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen, "team": team}
         values |= {"fleet": fleet, "figures": dict(zip(names, figures, strict=False))}
         return View("services.html", {**values, **paging, "hours": hours, "days": days, "detailed": details})
+
+    async def _team(self, request: web.Request) -> str:
+        team = _text_param(request, "team")
+        if team and team not in (await self._read(f"/v1/services?{_encode_query()}", Services)).teams:
+            raise NotFound(f"No team is called {team}")
+        return team
 
     async def _fleet(self, *, is_reachable: bool) -> Fleet | None:
         return await self._read_optional("/v1/locations", Fleet) if is_reachable else None
@@ -181,6 +188,7 @@ class OperatorPages:
         choices = {
             "notices": notices.notices,
             "names": sorted(row.name for row in response.services if row.kind == "service"),
+            "teams": response.teams,
             "zones": await asyncio.to_thread(_time_zones),
         }
         return View("maintenance.html", {"windows": windows.maintenance, "silences": silences.silences, **choices})
@@ -189,7 +197,8 @@ class OperatorPages:
         response = await self._read(f"/v1/services?{_encode_query()}", Services)
         notices = await self._read(f"/v1/pages?since={_days_ago(7)}", Notifications)
         values = {"monitoring": response.monitoring, "now": response.at, "notices": notices.pages[:PAGE_SIZE]}
-        return View("monitoring.html", values)
+        titles = [response.monitoring.title_of(each.name) for each in response.monitoring.delivery.destinations]
+        return View("monitoring.html", values | {"destinations": titles})
 
     async def _scopes(self, _request: web.Request) -> View:
         status = await self._read("/v1/status", Status, LONG_TIMEOUT_SECONDS)

@@ -47,7 +47,7 @@ _COUNTS_KEPT = (
 )
 
 maintenance = typer.Typer(
-    help="Schedule and manage maintenance windows.\n\nA window covers a service, zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
+    help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
     no_args_is_help=True,
 )
 
@@ -133,8 +133,9 @@ def list_(
     if as_json:
         print_json(windows)
         return
+    zone = load_effective_config(config).cfa.time_zone
     for window in windows:
-        typer.echo(mute_text(window))
+        typer.echo(mute_text(window, zone))
     if not windows:
         typer.echo("No maintenance.")
 
@@ -186,8 +187,7 @@ def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:
 
 
 def _post_exclusion(config: Path | None, by: str, reason: str, **fields: Any) -> int:
-    collector = load_effective_config(config).collector
-    client = LedgerClient(f"http://{collector.host}:{collector.port}", collector.token_file)
+    client = LedgerClient.from_config(load_effective_config(config))
     return int(asyncio.run(client.post("/v1/exclusions", {"who": by, "reason": reason, **fields}))["id"])
 
 

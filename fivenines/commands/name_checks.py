@@ -113,7 +113,7 @@ def _known_names(client: AlarmEngineClient, settings: Config) -> dict[str, set[s
     scopes += [{key: cell[key] for key in ("zone", "endpoint", "operation")} for cell in status["matrix"]]
     scopes += [{"zone": target["zone"], target["role"]: target["target"]} for target in status.get("targets", ())]
     scopes += [{"endpoint": check.name, "service": check.service} for check in canary.checks]
-    scopes += [{"service": name} for name in settings.services]
+    scopes += [{"service": name} for name in (*settings.services, *settings.cfa.inventory.services)]
     scopes += [{"endpoint": endpoint.name} for endpoint in canary.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
     known |= {key: set() for key in ALWAYS_LISTED} if status["matrix"] else {"zone": set(canary.zones)}

@@ -96,8 +96,9 @@ def list_(
     if as_json:
         print_json(silences)
         return
+    zone = load_effective_config(config).cfa.time_zone
     for entry in silences:
-        typer.echo(mute_text(entry))
+        typer.echo(mute_text(entry, zone))
     if not silences:
         typer.echo("No silences.")
 

@@ -6,6 +6,7 @@ from itertools import pairwise
 from math import ceil, inf
 from typing import NamedTuple
 
+from cfa.incidents.followers import MAX_LAG_SECONDS
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 from cfa.services.open_incidents import is_note
@@ -59,10 +60,12 @@ def impact_of(
     at: float,
     *,
     recovered_at: float | None = None,
+    followed: Iterable[Span] = (),
 ) -> Impact:
     """Return an incident's effect on the timeline's service. ``windows`` have started, and may concern it.
 
     ``recovered_at`` is set if the whole incident, such as a job's, is open only to absorb flapping.
+    ``followed`` are the times that windows on needed services explain.
     """
     service = timeline.service
     part = next((part for part in incident.affected if part.service == service), None)
@@ -83,12 +86,26 @@ def impact_of(
             planned.append((window, _contained_until(window, incident)))
     widened = (_widened(window, end, incident, service, is_latest=window is planned[-1][0]) for window, end in planned)
     covered = union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
+    covered = union([*covered, *followed])
     unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
     is_outage = incident.severity == "page" and (part is None or part.was_due)
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
     return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
+
+
+def followed_spans(incident: Incident, service: str, window: Window, down: Sequence[Span]) -> list[Span]:
+    """Return the times of a service's failure that a window explains, in which what it needs was ``down``."""
+    alert = next((alert for alert in incident.alerts if incident.service_of(alert) == service), None)
+    outages = [(start, end or inf) for start, end in incident.outages(service)]
+    own = [(start, end) for start, end in outages if start < window.end and window.start < end]
+    if alert and own and window.mute.id in alert.muted_by:
+        is_untold = not alert.pages and window.start - MAX_LAG_SECONDS <= own[0][0]
+        return [(own[0][0] // 1 if is_untold else max(window.start, own[-1][0]) // 1, inf)]
+    # Whatever has paged while the needed service was still down is not explained by it.
+    pages = [entry.at for entry in incident.timeline if entry.event == "paged"]
+    return [span for span in down if clip(own, *span) and span[1] <= min(pages, default=inf)]
 
 
 def _failures(

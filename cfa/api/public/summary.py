@@ -9,9 +9,10 @@ from zoneinfo import ZoneInfo
 
 from cfa.api.public.days import CountsByDay, calendar_until, service_days
 from cfa.api.public.entries import incident_entry, maintenance_entry, moment, notice_entry
-from cfa.api.public.impact import Impact, affects_customers, impact_of
+from cfa.api.public.impact import Impact, affects_customers, followed_spans, impact_of
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.evaluator import Evaluator
+from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog, Window
 from cfa.incidents.silence import Mute, matches
@@ -19,6 +20,7 @@ from cfa.services.board import ServiceBoard
 from cfa.services.book import UptimeBook
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import recovered_at
+from cfa.statistics.spans import Span
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.service_points import MAX_SERVICES
@@ -28,6 +30,8 @@ MAX_PAST_WINDOWS = 20
 AVAILABILITY_DAYS = 30
 ENDED_NOTICE_SECONDS = 7 * 86_400.0
 """An ended notice stays in the summary for so long, so that the readers of the feed learn of its end."""
+Followers = dict[tuple[int, float], set[str]]
+"""The services that failed because they need one under a window, by the window's number and start."""
 _STATES: Mapping[str, public.State] = {
     "ok": "operational",
     "maintenance": "maintenance",
@@ -57,7 +61,7 @@ class SummaryBuilder:
         at, self._published = book.at, set(names)
         self._evaluator, self._catalogue, self._incidents, self._at = evaluator, catalogue, incidents, at
         self._inventory = evaluator.config.inventory
-        self._region = evaluator.config.region
+        self._region, self._book = evaluator.config.region, book
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
         board = ServiceBoard(evaluator, catalogue, harmful, at, book)
         numbers = board.find(names=self._published)
@@ -72,20 +76,17 @@ class SummaryBuilder:
 
     def build(self, maintenance: MaintenanceLog, counts: Mapping[str, CountsByDay]) -> public.Summary:
         """Return the summary. ``counts`` holds the days of each service whose history could be read."""
-        announced = self._announced(maintenance.windows(self.calendar.midnights[0], self._at))
+        windows = maintenance.windows(self.calendar.midnights[0], self._at)
+        followers: Followers = defaultdict(set)
         started: dict[str, list[Window]] = defaultdict(list)
-        for window, names in announced:
+        for window, names in self._announced(windows, {}):
             for name in (names or self.rows) if window.has_started(self._at) else ():
                 started[name].append(window)
         impacts: dict[str, list[Impact]] = defaultdict(list)
         entries = []
         for incident in self._incidents:
-            expand_scope, up_since = (
-                self._evaluator.triage.expand_scope,
-                recovered_at(incident, self._evaluator.jobs.jobs),
-            )
             own = [
-                impact_of(incident, self._timelines[name], started[name], expand_scope, self._at, recovered_at=up_since)
+                self._impact(incident, name, started[name], windows, followers)
                 for name in self._catalogue.services_of(incident)
                 if name in self.rows
             ]
@@ -109,9 +110,24 @@ class SummaryBuilder:
             services_total=self._total,
             incidents=tuple(entries[:MAX_INCIDENTS]),
             incidents_total=len(entries),
-            maintenance=self._maintenance(announced),
+            maintenance=self._maintenance(self._announced(windows, followers)),
             notices=notices,
         )
+
+    def _impact(
+        self, incident: Incident, name: str, own: Sequence[Window], windows: Sequence[Window], followers: Followers
+    ) -> Impact:
+        """Return an incident's effect on a service, and add that to the ``followers`` of the windows that explain it."""
+        followed: list[Span] = []
+        start, end = incident.episodes[0].first_failure_at, incident.closed_at or self._at
+        for window in (each for each in windows if each.has_started(end) and start < each.end):
+            needs = needs_under(window.mute, name, self._inventory, self._region)
+            down = self._book.down_spans(needs, window.start, window.end)
+            if needs and (spans := followed_spans(incident, name, window, down)):
+                followers[window.number, window.start].add(name)
+                followed += spans
+        expand, up_at = self._evaluator.triage.expand_scope, recovered_at(incident, self._evaluator.jobs.jobs)
+        return impact_of(incident, self._timelines[name], own, expand, self._at, recovered_at=up_at, followed=followed)
 
     def _notices(self, notices: Iterable[Notice]) -> Iterator[public.Notice]:
         """Yield the current and recent notices, except those that are only about unpublished services."""
@@ -120,11 +136,16 @@ class SummaryBuilder:
             if (names or not notice.services) and self._at - (notice.ended_at or self._at) < ENDED_NOTICE_SECONDS:
                 yield notice_entry(notice, names, self._region)
 
-    def _announced(self, windows: Sequence[Window]) -> list[tuple[Window, list[str]]]:
-        """Pair each public window with its services."""
+    def _announced(self, windows: Sequence[Window], followers: Followers) -> list[tuple[Window, list[str]]]:
+        """Pair each public window with its services, and then its followers."""
         series = {window.number: window.mute for window in windows}
         services = {number: self._services_under(mute) for number, mute in series.items()}
-        return [(window, names) for window in windows if (names := services[window.number]) is not None]
+        found = ((each, services[each.number], followers.get((each.number, each.start), set())) for each in windows)
+        return [
+            (window, [*(names or ()), *sorted(others.difference(names or ()))])
+            for window, names, others in found
+            if names is not None or others
+        ]
 
     def _services_under(self, mute: Mute) -> list[str] | None:
         """Return the published services that a window names: none if it is for a zone, and None if it is not public."""

@@ -166,6 +166,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     acknowledged_by: str | None = None
     muted_by: list[str] = []
     told: dict[str, float | None] | None = None
+    destination_titles: dict[str, str] = {}
     children: list[str] = []
     folded_into: str | None = None
     recovery: Recovery | None = None

@@ -126,3 +126,8 @@ class Monitoring(msgspec.Struct, frozen=True, kw_only=True):
     mutes: list[Mute] = []
     feeds: list[Feed] = []
     delivery: Delivery = Delivery()
+    destination_titles: dict[str, str] = {}
+
+    def title_of(self, destination: str) -> str:
+        """Return a destination as people read it."""
+        return self.destination_titles.get(destination, destination)

@@ -163,6 +163,8 @@ class Services(msgspec.Struct, frozen=True, kw_only=True):
     at: float
     region: str = ""
     time_zone: str = "UTC"
+    teams: dict[str, str] = {}
+    team_services: list[str] = []
     counts: dict[str, int] = {}
     total: int = 0
     services: list[Service] = []
