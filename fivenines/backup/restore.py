@@ -37,8 +37,8 @@ def stopped(layout: Layout) -> Iterator[None]:
         yield
 
 
-def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Path | None:
-    """Move the unpacked sections into their folders, and return the folder with the former state, if there was any.
+def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> tuple[Path | None, dict[str, str]]:
+    """Move the unpacked sections into their folders; return the former state's folder, if any, and the users' roles.
 
     Raises :class:`BackupError`, before anything is changed, if there is state and ``force`` is False.
     """
@@ -65,11 +65,13 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Path | None
         # As after a power cut, the collector skips the cursors that the engine may have read from its memory, and
         # records the gap as unobserved.
         (arrivals[COLLECTOR] / LEDGER_JOURNAL).touch(0o600)
+    roles: dict[str, str] = {}
     if ENGINE in arrivals and (database := arrivals[ENGINE] / ENGINE_DATABASE).exists():
         with StateStore(database) as store:
             store.mark_restored(time.time())
+            roles = {user.name: user.role for user in store.users()}
     _finish(layout)
-    return set_aside
+    return set_aside, roles
 
 
 def _outermost(folders: Collection[Path]) -> list[Path]:

@@ -80,9 +80,9 @@ class AlarmEngineClient:
         """Return the ``incidents`` that match the filters in ``query``, and their ``total``."""
         return self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")
 
-    def services(self) -> dict[str, Any]:
+    def services(self, team: str = "") -> dict[str, Any]:
         """Return ``GET /v1/services``: an overview that lists the services in the worst state."""
-        return self._get("/v1/services")
+        return self._get("/v1/services" + (f"?team={urllib.parse.quote(team, errors='replace')}" if team else ""))
 
     def service(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""
@@ -168,6 +168,10 @@ class AlarmEngineClient:
         query = urllib.parse.urlencode({"by": by})
         return self._request("DELETE", f"/v1/{kind}/{urllib.parse.quote(name, safe='')}?{query}")
 
+    def users(self, method: str, name: str = "", fields: dict[str, Any] | None = None) -> dict[str, Any]:
+        """List the users (GET), create a sign-in link (POST), or remove the user ``name`` (DELETE)."""
+        return self._request(method, f"/v1/users/{urllib.parse.quote(name, safe='')}".rstrip("/"), fields)
+
     def _get(self, path: str) -> dict[str, Any]:
         return self._request("GET", path)
 
@@ -187,7 +191,7 @@ class AlarmEngineClient:
                 decoded: dict[str, Any] = json.loads(response.read(MAX_RESPONSE_BYTES))
                 return decoded
         except urllib.error.HTTPError as error:
-            if error.code == 401 and method == "GET":
+            if error.code == 401 and method == "GET" and path != "/v1/users":
                 raise EngineUnreachable(
                     f"The alarm engine at {self._base_url} needs its read token. Set cfa.read_token_file to a file that you can read."
                 ) from error

@@ -4,6 +4,7 @@ Loading and validating 10,000 checks takes seconds. ``up`` therefore notes in it
 and where its alarm engine listens. Where that note is missing or in doubt, the caller loads the configuration.
 """
 
+import contextlib
 import os
 import re
 from pathlib import Path
@@ -24,21 +25,26 @@ class Running(msgspec.Struct, frozen=True):
     url: str
     token_files: list[str]
     state_dir: str = ""
+    is_demo: bool = False
 
 
-def find_running(path: Path | None) -> Running | None:
+def find_running(path: Path | None, state_dir: Path | None = None) -> Running | None:
     """Return the ``up`` that was started with ``path``, by default the file here, and still runs; or None."""
-    try:
-        path = path or next(filter(Path.exists, DEFAULT_FILES), DEFAULT_FILES[0])
-        if not path.is_file():  # a pipe can be read only once
-            return None
-        # A wrong guess does no harm, because the note names its file.
-        written = _STATE_DIR.search(path.read_text(encoding="utf-8"))
-        state_dir = Path(written[1].strip()).expanduser() if written else DEFAULT_STATE_DIR
-        running = running_in(state_dir)
-        return running if running and path.samefile(running.config_file) else None  # a link may have been swapped
-    except (OSError, ValueError, RuntimeError):
-        return None
+    path = path or next(filter(os.path.exists, DEFAULT_FILES), None)
+    # A wrong guess of the folder does no harm, because the note names its file.
+    for folder in (state_dir,) if state_dir else (_written_state_dir(path), DEFAULT_STATE_DIR):
+        running = running_in(folder)
+        if running and (path is None or os.path.realpath(path) == os.path.realpath(running.config_file)):
+            return running
+    return None
+
+
+def _written_state_dir(path: Path | None) -> Path:
+    with contextlib.suppress(OSError, RuntimeError):
+        # A pipe can be read only once.
+        if path and path.is_file() and (written := _STATE_DIR.search(path.read_text("utf-8", "replace"))):
+            return Path(written[1].strip()).expanduser()
+    return DEFAULT_STATE_DIR
 
 
 def running_in(state_dir: Path) -> Running | None:
@@ -48,8 +54,9 @@ def running_in(state_dir: Path) -> Running | None:
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
         os.kill(running.pid, 0)
         is_here = state_dir.samefile(running.state_dir or state_dir)
-    except (OSError, msgspec.DecodeError):
+    except (OSError, ValueError, msgspec.DecodeError):
         return None
+    running = msgspec.structs.replace(running, state_dir=str(state_dir.absolute()))  # older releases noted none
     return running if holder.pid == running.pid and is_here else None
 
 

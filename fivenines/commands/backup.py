@@ -99,18 +99,25 @@ def restore(
         storage, name = _open(file, _configured_schedule(config), endpoint_url, region)
         parent = _restore_scratch_parent(config, state_dir)
         with _unpacked(storage, name, parent) as (address, unpacked, verified), spinner("restoring"):
-            layout, set_aside, notes = _restore(unpacked, verified, config, state_dir, force=force)
+            layout, set_aside, notes, roles = _restore(unpacked, verified, config, state_dir, force=force)
     lines = [f"Restored {address} to {layout.state_dir}: {_contents(verified)}."]
     lines += [f"The former state is in {set_aside}; delete it once all is well."] if set_aside else []
+    if roles:
+        lines += [
+            f"Users brought back: {', '.join(f'{one_line(user)} ({role})' for user, role in roles.items())}.",
+            "All sessions and links have ended. Send new links with: fivenines users add NAME",
+            "Remove anyone who has left with: fivenines users remove NAME",
+        ]
     options = "".join(f" {name} {value}" for name, value in (("--config", config), ("--state-dir", state_dir)) if value)
     lines += [f"Make sure that the original is stopped, then run: fivenines up{options}"] if layout.run_by_up else []
     result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": set_aside, "notes": notes}
+    result["users"] = [{"name": user, "role": role} for user, role in roles.items()]
     _report(result, lines, as_json=as_json)
 
 
 def _restore(
     unpacked: Path, verified: Verified, path: Path | None, state_dir: Path | None, *, force: bool
-) -> tuple[Layout, Path | None, list[str]]:
+) -> tuple[Layout, Path | None, list[str], dict[str, str]]:
     """Restore the missing configuration files first, because they say where the state belongs."""
     manifest = verified.manifest
     main = path or default_file() or DEFAULT_FILES[0]
@@ -126,13 +133,13 @@ def _restore(
     layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
     try:
         with stopped(layout):
-            set_aside = restore_state(unpacked, layout, force=force)
+            set_aside, roles = restore_state(unpacked, layout, force=force)
     except BackupError:
         for created in plan.missing:
             created.unlink()
         raise
     write_files(plan.differing)
-    return layout, set_aside, plan.notes
+    return layout, set_aside, plan.notes, roles
 
 
 def _configured(path: Path | None) -> Config | None:

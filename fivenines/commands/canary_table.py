@@ -10,9 +10,10 @@ from canary.client.credentials import MissingBotocore
 from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
 from canary.table import TableFailed, TableMaker, policy
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, load_effective_config, print_json
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, load_config_or_exit, print_json
 from fivenines.commands.progress import spinner
 from fivenines.commands.times import parse_duration_option
+from fivenines.embedded.resolved import read_resolved
 
 
 def table(
@@ -37,7 +38,8 @@ def table(
 
     Example: fivenines canary table --service carts --profile admin
     """
-    canary, seconds = load_effective_config(config).canary, parse_duration_option("--wait", wait, "s")
+    canary = read_resolved(load_config_or_exit(config)).canary  # a new endpoint needs its table before the reload
+    seconds = parse_duration_option("--wait", wait, "s")
     selected = [spec for spec in tables(canary) if service in (None, spec.service)]
     if not selected:
         known = ", ".join(sorted({spec.service for spec in tables(canary) if spec.service})) or "none"

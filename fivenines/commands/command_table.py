@@ -21,6 +21,7 @@ SECTIONS = {
         "watch": "watch:watch",
         "import": "importing:import_checks",
         "locations": "locations:app",
+        "users": "users:app",
         "join": "join:join",
         "config": "config:app",
         "config reload": "reload:reload",

@@ -25,6 +25,7 @@ from fivenines.config.origin import Purpose
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import read_resolved, saved_variables
 from fivenines.embedded.runtime import configure_logging
+from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.single import serve
 from fivenines_core.io.optional_output import make_output_optional
 
@@ -152,6 +153,8 @@ def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> 
 def _serve(
     kind: str, reloader: Reloader, zone: str | None, region: str | None = None, listen: ListenAddress | None = None
 ) -> None:
+    if missing := "\n".join(missing_tokens(reloader.config, (kind,))):
+        fail(missing)
     configure_logging()
     try:
         serve(kind, reloader, zone, region, listen)

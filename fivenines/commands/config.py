@@ -10,12 +10,14 @@ from cfa.delivery.destinations.by_apprise import MissingPackage
 from fivenines.commands.check_results import FAILS, SETUP
 from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.options_operators import operator_name
+from fivenines.commands.output import align_columns
 from fivenines.commands.preflight import PreflightResults, run_preflight
 from fivenines.commands.progress import spinner
 from fivenines.config import Config, ConfigError, default_file, json_schema, load
 from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
+from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.used_folder import demo_problem, reused_name_problems
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.validation_errors import format_error_list
@@ -65,7 +67,10 @@ def check(
         typer.echo(f"{DEFAULT_FILES[1]} is not read, because {DEFAULT_FILES[0]} is there too.", err=True)
     loaded, problems = _validate(path, sections, asks=asks) if path else (Config(), demo_problem(Config()) or "")
     origin = (loaded or Config()).origin
-    print_warnings(warnings := [*origin.warnings, *origin.unset, *(change_warnings(loaded) if loaded else ())])
+    warnings = [*origin.warnings, *origin.unset, *(change_warnings(loaded) if loaded else ())]
+    if loaded and (files_of or _is_wired_by_hand(loaded)):
+        warnings += missing_tokens(loaded, sections)
+    print_warnings(warnings)
     if problems:
         may_be_elsewhere = "cannot be read" in problems if loaded else " is not set; " in problems and not asks
         typer.echo(problems + (REMOTE_FILES_HINT if may_be_elsewhere else ""), err=True)
@@ -82,12 +87,21 @@ def check(
         if path and loaded == Config():
             typer.echo("It changes none of the defaults.")
         if asks:
-            typer.echo("\n".join(_align_columns(results.rows())) or "There are no checks or destinations to test.")
+            typer.echo("\n".join(align_columns(results.rows())) or "There are no checks or destinations to test.")
     labels = {row[0] for row in results.rows()}
     if FAILS in labels:
         raise typer.Exit(FINDING)
     if problems or SETUP in labels:
         raise typer.Exit(USAGE)
+
+
+def _is_wired_by_hand(config: Config) -> bool:
+    """Return whether the file says where components find each other, which ``up`` does not need."""
+    return (
+        "collectors" in config.canary.model_fields_set
+        or "collector" in config.cfa.model_fields_set
+        or "cfa" in config.console.model_fields_set
+    )
 
 
 def _validate(path: Path, files_of: list[str], *, asks: bool) -> tuple[Config | None, str]:
@@ -107,11 +121,6 @@ async def _run_preflight(config: Config) -> PreflightResults:
         return await run_preflight(config, operator_name(None))
     except (MissingPackage, OSError, ValueError) as error:
         fail(f"fivenines config check: {error}")
-
-
-def _align_columns(rows: list[tuple[str, ...]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
 
 
 @app.command()

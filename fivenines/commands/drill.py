@@ -14,6 +14,7 @@ from typing import Annotated
 
 import typer
 
+from fivenines.clients.running import find_running
 from fivenines.commands.demo import SERVICES_CONFIGURED_MESSAGE
 from fivenines.commands.fire_drill import page
 from fivenines.commands.options import (
@@ -23,6 +24,7 @@ from fivenines.commands.options import (
     fail,
     first_cause,
     load_config_or_exit,
+    load_instance_config,
     print_json,
 )
 from fivenines.config import Config
@@ -101,7 +103,8 @@ def run_(
 
     Example: fivenines drill run all --simulated --seed 1 --repeat 5
     """
-    loaded = load_config_or_exit(config)
+    running = None if simulated else find_running(config)
+    loaded = load_instance_config(config) if running and running.is_demo else load_config_or_exit(config)
     if loaded.services:
         fail(f"fivenines drill: {SERVICES_CONFIGURED_MESSAGE}")
     try:

@@ -8,7 +8,7 @@ import typer
 from pydantic import ValidationError
 
 from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, places_of
-from fivenines.commands.options import ConfigOption, JsonOption, fail, load_config_or_exit, print_json
+from fivenines.commands.options import ConfigOption, JsonOption, fail, load_instance_config, print_json
 from fivenines.commands.progress import spinner
 from fivenines.config.durations import parse_duration
 from fivenines.embedded.control import ControlError, NotRunning, describe_error
@@ -42,7 +42,7 @@ def list_(
             targets = "|".join(row["places"]).replace("from", "from,to") or "-"
             typer.echo(f"{row['kind']:<15} {targets:<28} {' '.join(row['fields'])}{built}")
         return None
-    active = _run(RegionFaults(load_config_or_exit(config)).faults())
+    active = _run(RegionFaults(load_instance_config(config)).faults())
     if as_json:
         return print_json(active)
     for fault in active:
@@ -82,7 +82,7 @@ def add(
         fail(f"fivenines fault add: {describe_error(error)}")
     except ValueError as error:
         fail(f"fivenines fault add: settings are name=value, --for is a duration like 30s ({error})")
-    added = _run(RegionFaults(load_config_or_exit(config)).add(fault, seconds))
+    added = _run(RegionFaults(load_instance_config(config)).add(fault, seconds))
     if as_json:
         return print_json(added)
     typer.echo(f"{added['id']} is active. End it with: fivenines fault clear {added['id']}")
@@ -99,7 +99,7 @@ def clear(
 
     Example: fivenines fault clear
     """
-    client = RegionFaults(load_config_or_exit(config))
+    client = RegionFaults(load_instance_config(config))
 
     async def remove_faults() -> list[dict[str, Any]]:
         fault_ids = ids or [fault["id"] for fault in await client.faults()]

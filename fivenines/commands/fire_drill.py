@@ -7,8 +7,9 @@ from typing import Annotated, Any
 import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, load_effective_config, print_json
 from fivenines.commands.options_operators import ByOption, CfaOption, operator_client, operator_name
+from fivenines_core.model.inventory import Inventory
 
 POLL_SECONDS = 0.5
 GRACE_SECONDS = 5.0
@@ -39,7 +40,7 @@ def page(
     if as_json:
         print_json({**response, "drills": drills})
     else:
-        typer.echo("\n".join(_format_drills(response, drills)))
+        typer.echo("\n".join(_format_drills(response, drills, load_effective_config(config).cfa.inventory)))
     raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
 
 
@@ -55,7 +56,7 @@ def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]
         time.sleep(POLL_SECONDS)
 
 
-def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]]) -> list[str]:
+def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], inventory: Inventory) -> list[str]:
     upcoming = response["next_at"]
     planned = "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_format_utc(upcoming)}"
     lines = [f"{planned}; a page must arrive within {response['objective_seconds']:g} s"]
@@ -63,15 +64,15 @@ def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]]) -> li
         verdict = {True: "in time", False: "LATE", None: "not judged"}[drill["passed"]]
         scope = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
         lines.append(f"{_format_utc(drill['began_at'])}  {verdict:<10} {scope}{_format_acknowledgement(drill)}")
-        lines += [f"    {_format_destination(destination)}" for destination in drill["destinations"]]
+        lines += [f"    {_format_destination(destination, inventory)}" for destination in drill["destinations"]]
     return lines if drills else [*lines, "No test pages yet. Send one: fivenines drill page --now"]
 
 
-def _format_destination(destination: dict[str, Any]) -> str:
+def _format_destination(destination: dict[str, Any], inventory: Inventory) -> str:
     delivery = "has not taken it" if destination["seconds"] is None else f"{destination['seconds']:.2f} s"
     late = " LATE" if destination["in_time"] is False else ""
     error = f"  ({destination['error']})" if destination["error"] else ""
-    return f"{destination['name']:<20} {delivery}{late}{error}"
+    return f"{inventory.destination_title(destination['name']):<20} {delivery}{late}{error}"
 
 
 def _format_acknowledgement(drill: dict[str, Any]) -> str:

@@ -21,7 +21,9 @@ from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.auto_reload import AutoReload
 from fivenines.embedded.reloading import Reloader, file_to_reload
+from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.systemd import SystemdNotifier
+from fivenines.embedded.wiring import with_read_token
 from fivenines_core.io.optional_output import make_output_optional
 
 Running = TypeVar("Running")
@@ -37,7 +39,7 @@ def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: boo
     make_output_optional()
     auto = AutoReload(file_to_reload(path)) if auto_reload else None
     config = load_config_or_exit(path, state_dir, EVERYTHING)
-    print_warnings(config.origin.warnings)
+    print_warnings([*config.origin.warnings, *open_console_warnings(config)])
     require_runnable_checks(config)
     return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress, auto=auto)
 
@@ -86,7 +88,7 @@ async def _print_incident_changes(reloader: Reloader, since: float, stop: asynci
     while not stop.is_set():
         monitored_regions = {
             name: region_config
-            for name, region_config in region_configs(reloader.config).items()
+            for name, region_config in region_configs(with_read_token(reloader.config)).items()
             if not is_witness(region_config)
         }
         for name, config in monitored_regions.items():

@@ -8,7 +8,15 @@ from rich.console import Console
 
 from cfa.incidents.incident import Severity
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
 from fivenines.commands.options_operators import (
     ByOption,
     CfaOption,
@@ -17,6 +25,7 @@ from fivenines.commands.options_operators import (
     operator_name,
 )
 from fivenines.commands.views import incident_table, incident_text
+from fivenines_core.model.inventory import Inventory
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
 USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID"
@@ -31,6 +40,11 @@ ActionArgument = Annotated[
     list[str] | None,
     typer.Argument(metavar=f"[{USAGE_FORMS.replace('·', '|')}]", help="The action. Default: list."),
 ]
+ServiceOption = Annotated[
+    str, typer.Option("--service", help="Only incidents of this service. With ack: only these, as in blog,shop.")
+]
+StateOption = Annotated[Literal["open", "closed", "all"], typer.Option("--state", help="Only incidents in this state.")]
+SearchOption = Annotated[str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")]
 CommentOption = Annotated[
     str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")
 ]
@@ -38,15 +52,10 @@ CommentOption = Annotated[
 
 def incidents(
     what: ActionArgument = None,
-    state: Annotated[
-        Literal["open", "closed", "all"], typer.Option("--state", help="Only incidents in this state.")
-    ] = "all",
-    search: Annotated[
-        str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")
-    ] = "",
-    service: Annotated[
-        str, typer.Option("--service", help="Only incidents of this service. With ack: only these, as in blog,shop.")
-    ] = "",
+    state: StateOption = "all",
+    search: SearchOption = "",
+    service: ServiceOption = "",
+    team: Annotated[str, typer.Option("--team", help="With ack: only this team's services.")] = "",
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
     blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
@@ -72,6 +81,11 @@ def incidents(
     filters["blips"] = "only" if blips else "exclude"
     try:
         match what or ["list"]:
+            case ["ack", name] if team and not service:
+                own = _failing_services(client.incident(name), team, load_effective_config(config).cfa.inventory)
+                _update(client, name, "acknowledge", by=by, text=comment, service=",".join(own), as_json=as_json)
+            case _ if team:
+                fail("fivenines incidents: write ack ID --team NAME, without --service.")
             case ["list"]:
                 _print_list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
@@ -86,6 +100,17 @@ def incidents(
                 fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
     except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines incidents: {error}")
+
+
+def _failing_services(incident: dict[str, Any], team: str, inventory: Inventory) -> list[str]:
+    """Return the team's failing services. Exit if there is none, because naming none would acknowledge all."""
+    if team not in inventory.teams:
+        fail(f"No team {team!r}. Configured: {', '.join(inventory.teams) or 'none'}.")
+    parts = incident.get("affected") or [{"service": incident["scope"].get("service"), "state": "failing"}]
+    failing = {part["service"] for part in parts if part["state"] == "failing"}
+    if not (own := [name for name in inventory.services_of(team) if name in failing]):
+        fail(f"No service of {team} is failing in {incident['id']}. To acknowledge all of it, leave out --team.")
+    return own
 
 
 def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn:

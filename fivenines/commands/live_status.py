@@ -15,6 +15,7 @@ from fivenines.commands.region_status import render_regions
 from fivenines.commands.status import render_screen
 from fivenines.config.regions import region_configs
 from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.wiring import with_read_token
 from fivenines_core.io.optional_output import DescriptorWriter, is_behind, text_stream
 
 
@@ -23,7 +24,8 @@ async def show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
     with live_area(Console(file=sys.stdout)) as live:
         while not stop.is_set():
             with contextlib.suppress(EngineUnreachable):
-                configs, client = region_configs(reloader.config), AlarmEngineClient.from_config(reloader.config.cfa)
+                config = with_read_token(reloader.config)
+                configs, client = region_configs(config), AlarmEngineClient.from_config(config.cfa)
                 build_screen = partial(render_regions, configs) if len(configs) > 1 else partial(render_screen, client)
                 view, _ = await asyncio.to_thread(build_screen, live.console.width)
                 live.update(view, refresh=not is_behind(live.console.file))  # or a pause would replay old tables

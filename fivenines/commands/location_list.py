@@ -8,6 +8,7 @@ import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.options import FINDING, fail, print_json
+from fivenines.commands.output import align_columns
 from fivenines.config import Config
 from fivenines.embedded.resolved import read_resolved
 from fivenines_core.model.formatting import duration, join_names
@@ -62,12 +63,12 @@ def _print_configured(config: Config, *, as_json: bool) -> None:
         rows = [{"name": name, "state": "unknown", "joined": name in inventory.joined} for name in names]
         print_json({"at": time.time(), "locations": rows, "unwatched": []})
     else:
-        typer.echo("\n".join(_align([_HEADINGS[:2], *((name, "unknown") for name in names)])))
+        typer.echo("\n".join(align_columns([_HEADINGS[:2], *((name, "unknown") for name in names)])))
 
 
 def fleet_lines(fleet: Fleet) -> Iterator[str]:
     """Yield the table of locations, and then each problem with its remedy."""
-    yield from _align([_HEADINGS, *(_row(location, fleet.at) for location in fleet.locations)])
+    yield from align_columns([_HEADINGS, *(_row(location, fleet.at) for location in fleet.locations)])
     notes = [one_line(note) for location in fleet.locations for note in _notes(location)]
     if fleet.unwatched:
         remedy = "Change `from`, add the location that it names, or fix the problems above."
@@ -94,8 +95,3 @@ def _notes(location: LocationStatus) -> list[str]:
         name = location.name
         return [f"No canary has joined {name} yet. For a new join command: fivenines locations add {name} --replace"]
     return [problem.text for problem in location.problems]
-
-
-def _align(rows: list[tuple[str, ...]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]

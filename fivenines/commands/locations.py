@@ -12,20 +12,22 @@ import typer
 from collector.gateway.certificate import Certificate
 from collector.gateway.folder import write_private
 from collector.gateway.registry import Registry, name_problem
+from fivenines.clients.running import find_running
 from fivenines.commands.location_list import list_locations
 from fivenines.commands.options import (
     ConfigOption,
     JsonOption,
     StateDirOption,
     fail,
-    load_config_or_exit,
+    load_instance_config,
     print_json,
     print_warnings,
 )
 from fivenines.commands.options_operators import CfaOption
-from fivenines.config import Config, default_file
+from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.services import OWN_LOCATION
 from fivenines.embedded.gateway import public_url
+from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.model.join_token import JoinToken
 
 SECRET_BYTES = 24
@@ -50,7 +52,7 @@ def locations(
     Example: fivenines locations
     """
     if context.invoked_subcommand is None:
-        list_locations(load_config_or_exit(config, state_dir), cfa, as_json=as_json)
+        list_locations(load_instance_config(config, state_dir), cfa, as_json=as_json)
     elif config or state_dir or as_json or cfa:
         fail(f"Write the options after the command: fivenines locations {context.invoked_subcommand} NAME --OPTION")
 
@@ -171,8 +173,10 @@ def remove(
         registry = loaded.gateway_folder.update_registry(lambda registry: registry.without(name, time.time()))
     except OSError as error:
         fail(f"fivenines locations remove: {error}")
-    warnings = loaded.with_joined_locations(registry.names).origin.warnings
-    print_warnings(warning for warning in warnings if warning not in loaded.origin.warnings)
+    with contextlib.suppress(ConfigError):  # the warnings name lines of the user's file
+        before = load(config, FOR_COMMANDS).with_state_dir(state_dir).with_joined_locations(names)
+        warnings = before.with_joined_locations(registry.names).origin.warnings
+        print_warnings(warning for warning in warnings if warning not in before.origin.warnings)
     if as_json:
         print_json({"name": name, "removed": True})
     else:
@@ -183,6 +187,6 @@ def remove(
 
 def _load_centre(path: Path | None, state_dir: Path | None) -> Config:
     """Load the configuration, and exit if nothing says that this folder is the centre's."""
-    if not (path or state_dir or default_file()):
+    if not (path or state_dir or default_file() or find_running(None)):
         fail("There is no fivenines.yaml here. Run this in the centre's folder, or pass --config.")
-    return load_config_or_exit(path, state_dir)
+    return load_instance_config(path, state_dir)

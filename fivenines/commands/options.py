@@ -1,13 +1,15 @@
 """Options and helpers shared by the commands: loading and checking the configuration (shell)."""
 
+import contextlib
 from collections.abc import Iterable
+from functools import cache
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from collector.config.gateway import ListenAddress
-from fivenines.clients.running import find_running
+from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
 from fivenines.config import Config, ConfigError, load
@@ -77,28 +79,42 @@ def require_runnable_checks(config: Config) -> None:
 
 
 def load_effective_config(path: Path | None) -> Config:
-    """Load the configuration, with the values that ``fivenines up`` filled in if it ran with the same settings."""
+    """Return :func:`load_instance_config` for one region, with the values that ``fivenines up`` filled in."""
     return next(iter(load_region_configs(path).values()))
 
 
-def _load_file_or_running(path: Path | None) -> Config:
-    """Load the configuration. If its file is broken while ``up`` runs, pages must still be seen and acknowledged."""
-    try:
-        return load(path, FOR_COMMANDS)
-    except ConfigError as error:
-        if not ((running := find_running(path)) and running.state_dir):
-            fail(str(error))
-        print_warnings([f"using the settings that are running, because of {str(error).splitlines()[0]}"])
-        return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=Purpose(needs=()))
+def load_instance_config(path: Path | None, state_dir: Path | None = None) -> Config:
+    """Return the settings of the running instance, whatever its file says by now. If none runs, load the file."""
+    if not (running := find_running(path, state_dir)):
+        config = load_config_or_exit(path, state_dir)
+        if not (running := find_running(path, config.state_dir)):  # it may come from a variable or an included file
+            return config
+    with contextlib.suppress(OSError):
+        if Path(running.config_file).stat().st_mtime > Path(running.state_dir, RESOLVED).stat().st_mtime:
+            _warn_once(f"using the settings that are running; to apply {running.config_file}: fivenines config reload")
+    return _load_running(running)
+
+
+@cache
+def _warn_once(warning: str) -> None:
+    print_warnings([warning])
+
+
+def _load_running(running: Running) -> Config:
+    return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=Purpose(needs=()))
 
 
 def load_region_configs(path: Path | None) -> dict[str, Config]:
     """Return the configuration of each region as :func:`load_effective_config` does, or only of the one given by ``--region``."""
-    configs, selected = region_configs(_load_file_or_running(path)), REGION.get()
+    first, selected = load_instance_config(path), REGION.get()
+    configs = region_configs(first)
+    for name, config in configs.items():
+        running = None if config is first else running_in(config.state_dir)
+        configs[name] = _load_running(running) if running else read_resolved(config)
     if selected is None:
-        return {name: read_resolved(config) for name, config in configs.items()}
+        return configs
     if selected not in configs:
         fail(f"No region '{selected}'. Configured: {', '.join(configs)}.")
     if is_witness(configs[selected]):
         fail(f"{selected} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
-    return {selected: read_resolved(configs[selected])}
+    return {selected: configs[selected]}

@@ -20,7 +20,7 @@ ScopeOption = Annotated[
     list[str] | None,
     typer.Option(
         "--scope",
-        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
+        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, team=platform, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
     ),
 ]
 ForOption = Annotated[str | None, typer.Option("--for", help="Duration, e.g. 30m or 2h.")]
@@ -71,9 +71,10 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
         key, _, value = (part.strip() for part in pair.partition("="))
         if not key or not value or re.search(r"[,;\s]\w+=", value):
             fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {pair!r}")
-        if scope.setdefault(key, value) != value:
+        if key in ("service", "team") and scope.get(key, value) != value:
+            scope[key] += f",{value}"
+        elif scope.setdefault(key, value) != value:
             hint = "Run the command once for each, or use a pattern such as zone=az[12]."
-            hint = f"Write service={scope[key]},{value}." if key == "service" else hint
             fail(f"--scope names {key} twice: {scope[key]} and {value}. {hint}")
     return scope
 

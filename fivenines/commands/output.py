@@ -28,3 +28,9 @@ def first_cause(error: BaseException) -> BaseException:
 def print_json(value: Any) -> None:
     """Print ``value`` as JSON on standard output."""
     sys.stdout.write(json.dumps(value, indent=2, default=str) + "\n")
+
+
+def align_columns(rows: list[tuple[str, ...]]) -> list[str]:
+    """Return the rows as the lines of a plain table."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]

@@ -194,7 +194,9 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
         yield f"Only {reporting} of {known} canary hosts report"
     names_by_warning = {
         "Pages do not reach": [
-            destination["name"] for destination in health["delivery"].get("destinations", ()) if destination["broken"]
+            health.get("destination_titles", {}).get(destination["name"], destination["name"])
+            for destination in health["delivery"].get("destinations", ())
+            if destination["broken"]
         ],
         "Collectors that do not respond": [feed["url"] for feed in health["feeds"] if not feed["ok"]],
         "Failing background tasks": [task["name"] for task in health["tasks"] if task["ill"]],

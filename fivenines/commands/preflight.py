@@ -27,6 +27,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
     counters: list[CounterCheckResult] = []
     pages: list[PageDeliveryResult] = []
     jobs: list[JobCheckResult] = []
+    destination_titles: dict[str, str] = {}
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
@@ -47,7 +48,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
             *(
                 (
                     _status_label(result.error),
-                    result.destination,
+                    self.destination_titles.get(result.destination, result.destination),
                     "a test page",
                     result.error or f"accepted, {result.seconds * 1000:.0f} ms",
                 )
@@ -89,7 +90,9 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
         check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
     )
     pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
-    return PreflightResults(checks, tables, counters, pages, check_jobs(config))
+    return PreflightResults(
+        checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations)
+    )
 
 
 def _status_label(error: str | None) -> str:

@@ -32,6 +32,7 @@ def status(
     detail: Annotated[
         bool, typer.Option("--detail", help="Show probe results by zone, and availability over every time window.")
     ] = False,
+    team: Annotated[str, typer.Option("--team", help="Show only the services of this team.")] = "",
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
@@ -44,15 +45,17 @@ def status(
 
     Example: fivenines status --json
     """
+    if team and (service or detail):
+        fail("fivenines status: --team shows an overview; leave out SERVICE and --detail.")
     client, regions_screen = _connect(config, cfa)
-    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail)
-    if regions_screen and not (service or detail or cfa):
+    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, team=team)
+    if regions_screen and not (service or detail or team or cfa):
         build_screen = regions_screen
     console = Console()
     try:
         if as_json:
-            body = client.service(service) if service else client.status()
-            print_json(body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
+            body = client.service(service) if service else client.services(team) if team else client.status()
+            print_json(body if team else body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
             raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
         view, is_open = build_screen(console.width)
         if once or not console.is_terminal:
@@ -72,7 +75,7 @@ def status(
 
 def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, ScreenBuilder | None]:
     """Return a client for the alarm engine, and the screen of all regions if there are several."""
-    if REGION.get() is None and (running := find_running(path)):
+    if REGION.get() is None and (running := find_running(path)) and not running.is_demo:
         return AlarmEngineClient(url or running.url, token=first_readable_token(map(Path, running.token_files))), None
     from fivenines.commands.options import load_region_configs  # noqa: PLC0415 - slow
     from fivenines.commands.region_status import render_regions  # noqa: PLC0415
@@ -83,12 +86,15 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
 
 
 def render_screen(
-    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False
+    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False, team: str = ""
 ) -> tuple[RenderableType, bool]:
     """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
         return render_service_detail(row, _by_location(client, service), width), bool(row["incidents"])
+    if team:
+        overview = client.services(team)
+        return render_overview(overview, width, fleet=_fleet(client)), bool(overview["incidents_open"])
     if not detail:
         with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
             overview = client.services()

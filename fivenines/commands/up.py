@@ -115,4 +115,4 @@ def _describe_destination(destination: Destination, config: Config) -> str:
     if destination.kind == "log":
         return destination.url or str(config.cfa.data_dir / "pages.log")
     url = "" if destination.kind in ("slack", "apprise") else without_secrets(destination.url)
-    return destination.name or url or destination.kind
+    return config.cfa.inventory.destination_title(destination.name or "") or url or destination.kind

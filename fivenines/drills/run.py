@@ -26,7 +26,7 @@ from fivenines.drills.watch import AlarmWatcher, Progress, wait_until_steady
 from fivenines.embedded import secrets
 from fivenines.embedded.control import ControlClient, NotRunning
 from fivenines.embedded.stack import running_regions
-from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir
+from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir, with_read_token
 from fivenines.embedded.zone_states import ZoneAdminClient, admin_headers
 
 SETTLE_SECONDS = 20.0
@@ -62,7 +62,7 @@ async def _build_environment(config: Config) -> DrillEnvironment:
 
     return DrillEnvironment(
         control=control,
-        alarm_engine=AlarmEngineClient.from_config(config.cfa, alarm_engine_url),
+        alarm_engine=AlarmEngineClient.from_config(with_read_token(config).cfa, alarm_engine_url),
         zones=ZoneAdminClient(topology, admin_headers(config)),
         topology=topology,
         first_endpoint=config.cluster.endpoints[0],

@@ -231,7 +231,7 @@ class Reloader:
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
-            {"state_dir", "time_zone", "defaults", "services", "notify", *own_sections, *runner.followed},
+            {"state_dir", "time_zone", "defaults", "services", "notify", "teams", *own_sections, *runner.followed},
         )
         problems = [
             f"{place_of(new_config, key)}: {key} cannot change while running; restart for it"

@@ -16,6 +16,7 @@ from fivenines.config import Config, load
 from fivenines.config.origin import Purpose
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import COMMANDS
+from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.variables import escape_variables
 from fivenines_core.model.masking import Secret, register_secrets
 
@@ -38,15 +39,14 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
         state_dir / RESOLVED, msgspec.json.format(json.dumps(escape_variables(values), ensure_ascii=False), indent=1)
     )
     _write_private(state_dir / GIVEN, _serialize(given))
-    if given.services:  # the demo may have several regions
-        _write_private(state_dir / RUNNING, msgspec.json.encode(_running(given, resolved)).decode())
+    _write_private(state_dir / RUNNING, msgspec.json.encode(_running(given, resolved)).decode())
 
 
 def _running(given: Config, resolved: Config) -> Running:
     cfa = resolved.cfa
     token_files = [str(file.absolute()) for file in (cfa.read_token_file, cfa.operator_token_file) if file]
-    file, url = Path(given.origin.tree.file).absolute(), f"http://{cfa.host}:{cfa.port}"
-    return Running(os.getpid(), str(file), url, token_files, str(resolved.state_dir.absolute()))
+    file, url = Path(given.origin.tree.file or DEFAULT_FILES[0]).absolute(), f"http://{cfa.host}:{cfa.port}"
+    return Running(os.getpid(), str(file), url, token_files, str(resolved.state_dir.absolute()), not given.services)
 
 
 def _write_private(path: Path, text: str) -> None:

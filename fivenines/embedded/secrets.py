@@ -10,7 +10,7 @@ from pathlib import Path
 from fivenines.embedded.wiring import secrets_dir
 from fivenines_core.io.secret_file import read_token
 
-NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", "store_key")
+NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", "read_token", "store_key")
 
 
 def ensure(state_dir: Path) -> None:

@@ -13,6 +13,7 @@ from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
+from fivenines.embedded.sign_in import missing_tokens
 
 
 class _SingleComponent(ComponentTasks):
@@ -29,7 +30,8 @@ class _SingleComponent(ComponentTasks):
 
     def problems(self, old: Config, new: Config) -> list[str]:
         # Components on different machines share only the file, so here the file alone must decide the checks' names.
-        return renamed_check_problems(old, new) if self._kind in ("canary", "cfa", "gateway") else []
+        renamed = renamed_check_problems(old, new) if self._kind in ("canary", "cfa", "gateway") else []
+        return [*renamed, *missing_tokens(new, (self._kind,))]
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         if self._kind == "gateway":

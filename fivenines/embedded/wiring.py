@@ -54,6 +54,14 @@ def store_config(config: Config, state_dir: Path) -> ClusterConfig:
     return _fill_defaults(config.cluster, filled).model_copy(update={"tables": global_canaries.tables(config.cluster)})
 
 
+def with_read_token(config: Config, state_dir: Path | None = None) -> Config:
+    """Close reading at the alarm engine with the generated token, if the console is private and no token is set."""
+    if not config.console.private or config.cfa.read_token_file:
+        return config
+    token_file = secrets_dir(state_dir or config.state_dir) / "read_token"
+    return config.model_copy(update={"cfa": config.cfa.model_copy(update={"read_token_file": token_file})})
+
+
 def resolve_monitoring(config: Config, state_dir: Path) -> Config:
     """Connect the collector, canaries, alarm engine and console to each other, keeping the user's own settings."""
     secrets = secrets_dir(state_dir)
@@ -72,7 +80,7 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
     )
     rare_operations = _rare_operations(canary)
     cfa = _fill_defaults(
-        config.cfa,
+        with_read_token(config, state_dir).cfa,
         {
             "matrix_cells": _required_cells(canary, rare_operations) if config.services else 0,
             "collector": collector_url,
@@ -87,6 +95,9 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
     console = _fill_defaults(
         config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file}
     )
+    if console.login:
+        login = _fill_defaults(console.login, {"token_file": cfa.operator_token_file})
+        console = console.model_copy(update={"login": login})
     sections = {"collector": collector, "canary": canary, "cfa": cfa, "console": console}
     return config.model_copy(update={"state_dir": state_dir, **sections}).with_inventory()
 

@@ -15,7 +15,7 @@ MAX_TITLE_CHARS = 60
 SHARED_KEYS = ("every", "within", "page_after", "follow")
 """The settings that may move to ``defaults``."""
 _TARGET_KEYS = (*METHOD_KEYS, "url", "checks", "")
-_HARMLESS_DEFAULTS = ("objective", "excerpt", "quorum", "remind", "runbook", "owner")
+_HARMLESS_DEFAULTS = ("objective", "excerpt", "quorum", "remind", "runbook", "owner", "team")
 _CONNECTION_KEYS = ("verify", "ca_file", "proxy", "ip")
 """The settings of ``defaults`` that change a check's verdict, if the check does not have them."""
 _IMPLIED_KEYS = ("status", "expect_status", "expect", *_CONNECTION_KEYS)

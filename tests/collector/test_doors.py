@@ -20,6 +20,8 @@ from pydantic import ValidationError
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from collector.config import CollectorConfig
+from fivenines.clients.ledger import LedgerClient, LedgerRequestFailed
+from fivenines.config import Config
 from fivenines_core.wire import codec
 from tests.collector.samples import make_batch, running
 
@@ -109,6 +111,20 @@ async def test_with_a_client_authority_nobody_gets_in_without_its_certificate(
         async with aiohttp.ClientSession() as session:
             with pytest.raises(aiohttp.ClientError):
                 await session.get(f"http://127.0.0.1:{config.port}/ready")
+
+
+@pytest.mark.parametrize("section", ["cfa", "canary"])
+async def test_commands_get_in_with_a_components_certificate(config_of: Configure, tmp_path: Path, section) -> None:
+    ours = Authority(tmp_path, "ours")
+    certificate, key = ours.issue("collector")
+    config = config_of(tls_certificate_file=certificate, tls_key_file=key, client_ca_file=ours.file)
+    files = dict(zip(("ca_file", "certificate_file", "key_file"), (ours.file, *ours.issue(section)), strict=True))
+    address = {"collector": f"https://127.0.0.1:{config.port}"} if section == "cfa" else {}
+    settings = Config(**{section: {"collector_tls": files, **address}}).model_copy(update={"collector": config})
+    async with running(config):
+        assert await LedgerClient.from_config(settings).get("/ready", {})
+        with pytest.raises(LedgerRequestFailed, match="collector_tls"):
+            await LedgerClient.from_config(Config().model_copy(update={"collector": config})).get("/ready", {})
 
 
 async def test_the_judgement_gets_in_with_its_certificate(config_of: Configure, tmp_path: Path) -> None:

@@ -169,7 +169,7 @@ def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) ->
         (["notice", "add", " "], "must not be empty"),
         (["notice", "add", "Slow", "--service", "shopp"], "no service 'shopp'"),
         (["notice", "end", "n-1"], "fivenines notice list"),
-        (["silence", "add", "--scope", "service=a", "--scope", "service=b", "--for", "1h"], "service=a,b"),
+        (["silence", "add", "--scope", "zone=a", "--scope", "zone=b", "--for", "1h"], "zone twice"),
         (["status", "shop"], "no service shop"),
         (["silence", "add", "--scope", "zone", "--for", "1h"], "--scope zone=az1"),
         (["silence", "add", "--scope", "zone=az1"], "--for 1h"),
@@ -241,3 +241,11 @@ def test_an_incident_as_text_tells_who_took_it_and_why_it_is_over() -> None:
     text = incident_text(one)
     for words in ("by bob", "s-1", "i-two"):
         assert words in text
+
+
+def test_a_second_link_keeps_the_role_and_says_that_it_is_local(config: Path) -> None:
+    assert run(config, "users", "add", "bob", "--viewer")[0] == 0
+    assert "(viewer)" in run(config, "users", "add", "bob")[1]
+    assert "cfa.console_url" in run(config, "users", "add", "bob", "--operator")[1]
+    assert [user["role"] for user in json.loads(run(config, "users", "--json")[1])] == ["operator"]
+    assert [run(config, "users", "remove", "bob")[0] for _ in range(2)] == [0, 2]
