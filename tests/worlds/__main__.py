@@ -4,7 +4,7 @@ import argparse
 import sys
 
 from tests.worlds.play import play
-from tests.worlds.search import HEALTHY_TWINS, PROMISES, TWINS, Trial, search, story
+from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, Trial, search, story
 from tests.worlds.stories import tell
 
 
@@ -17,8 +17,10 @@ def main() -> int:
     parser.add_argument("--seed", type=int, help="tell this seed's whole story, and a short one for each broken rule")
     parser.add_argument("--twins", action="store_true", help="compare each world with and without reloads of others")
     parser.add_argument("--healthy-twins", action="store_true", help="compare downtime with further healthy checks")
+    parser.add_argument("--teams", action="store_true", help="play small worlds about escalations and hours")
     options = parser.parse_args()
     trial = TWINS if options.twins else HEALTHY_TWINS if options.healthy_twins else PROMISES
+    trial = TEAMS if options.teams else trial
     return _search(options, trial) if options.seed is None else _tell(options.seed, trial)
 
 

@@ -47,8 +47,12 @@ def _failing(truth: Truth, service: Service) -> list[Span]:
 
 
 def _possible(truth: Truth, service: Service) -> list[Span]:
-    """Return the times that may count as downtime."""
-    spans = _by_the_clock(truth, _failing(truth, service))
+    """Return the times that may count as downtime. An open outage keeps its length when the clock is set back."""
+    failing, recovery = _failing(truth, service), truth.seconds_to_recover(service)
+    spans = _by_the_clock(truth, failing)
+    for step in truth.world.happenings(("clock",), ""):
+        moved = [(start, min(end, step.at)) for start, end in failing if start < step.at < truth.after(end, recovery)]
+        spans += [(start - step.seconds, end - step.seconds) for start, end in _by_the_clock(truth, moved)]
     return [(start - _margin(service), end + _margin(service)) for start, end in spans]
 
 

@@ -5,20 +5,26 @@ from random import Random
 
 from tests.worlds.mishaps import ABSENT_PROCESSES, FOREVER, OTHER_PLOTS, add_mishap
 from tests.worlds.repeats import with_repeats
-from tests.worlds.world import ABSENCES, CONDITIONS, OUTAGES, Destination, Event, Service, World
+from tests.worlds.teams import with_teams
+from tests.worlds.world import ABSENCES, CONDITIONS, KINDS, OUTAGES, Destination, Event, Service, World
 
 NAMES = (
     *("alder", "aspen", "beech", "birch", "cedar", "cherry", "cypress", "elm", "fir", "hazel"),
     *("holly", "larch", "lime", "maple", "oak", "pine", "rowan", "spruce", "willow", "yew"),
 )
 """No message has these words for another reason, so a search of its text finds the services that it names."""
-KINDS = ("webhook", "slack", "pagerduty", "alertmanager")
 TIMINGS = {(1, 1): 1, (2, 2): 1, (5, 2): 4, (10, 5): 6, (30, 10): 4, (60, 30): 6, (300, 10): 1, (3600, 30): 1}
 """Intervals with their timeouts, and how common each is."""
 
 
 def generate(seed: int) -> World:
-    """Return the world of a seed. In half of them, something happens to fivenines itself. One in ten has repeats."""
+    """Return the world of a seed. Two in five use ``teams``, which changes none of their events."""
+    world, rng = without_teams(seed), Random(f"teams {seed}")
+    return with_teams(rng, world) if rng.random() < 0.4 else world
+
+
+def without_teams(seed: int) -> World:
+    """Return a seed's plain world. In half of them, something happens to fivenines itself. One in ten has repeats."""
     if seed % 10 == 5:
         world = with_repeats(Random(f"repeats {seed}"), _with_plots(seed))
         return replace(world, events=_possible(world, world.events))

@@ -1,10 +1,13 @@
 """Read the bytes that destinations received as people would see them, by the rules of each kind of destination."""
 
+import base64
 import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
+
+import msgspec
 
 from tests.worlds.record import Record, Request
 
@@ -52,11 +55,19 @@ def read_messages(record: Record) -> list[Message]:
     return sorted(messages, key=lambda message: message.at)
 
 
+def _incident(link: str) -> str:
+    """Return the incident of a link. A signed one has it as the first field of its token."""
+    path, _, last = link.partition("?")[0].rpartition("/")
+    if not path.endswith("/ack"):
+        return last
+    return msgspec.msgpack.decode(base64.urlsafe_b64decode(f"{last.partition('.')[0]}=="))[0]
+
+
 def _read(record: Record, request: Request, text: str, link: str) -> Message:
     """Return the message with this text. Its first line and its table of services say which ones it is about."""
     names = frozenset(service.name for service in record.world.services)
     title, *lines = text.split("\n")
-    kind, incident = HEADINGS.get(title.split()[0], "update"), link.partition("?")[0].rpartition("/")[2]
+    kind, incident = HEADINGS.get(title.split()[0], "update"), _incident(link)
     rows = [line for line in lines if re.match(rf"({'|'.join(names)}|Also failing|Also recovered)  ", line)]
     parts = [(names.intersection(re.findall(r"\w+", part)), part) for part in (title, *rows)]
     named = NOBODY.union(*(found for found, _ in parts))
@@ -109,7 +120,8 @@ def _slack(record: Record, requests: list[Request]) -> Iterator[Message]:
                 entries[-1][0] += "".join(f"\n{'  '.join(texts[at : at + 2])}" for at in range(0, len(texts), 2))
         for text, link in entries:
             rows = re.sub(r"(?<=\.) (\w+|Also \w+): ", r"\n\1  ", text)  # a digest has them on one line
-            yield replace(_read(record, request, rows, link), identity=f"{link} {text}")
+            address = _incident(link) if "/ack/" in link else link  # a new token does not make it news
+            yield replace(_read(record, request, rows, link), identity=f"{address} {text}")
 
 
 def _pagerduty(record: Record, requests: list[Request]) -> Iterator[Message]:

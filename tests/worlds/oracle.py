@@ -14,6 +14,7 @@ from collections.abc import Iterator
 
 from tests.worlds.downtime import wrong_downtime
 from tests.worlds.evidence import unproven_recovery
+from tests.worlds.hours import ticket_out_of_hours
 from tests.worlds.messages import Message
 from tests.worlds.owed import unpaid
 from tests.worlds.probes import wrong_probes
@@ -39,6 +40,8 @@ def judge(record: Record) -> list[Violation]:
                 violations += _missing_all_clear(truth, destination, belief)
         for number, message in enumerate(messages := truth.messages[destination.name]):
             violations += _needless_page(truth, destination, message)
+            violations += _not_escalated(truth, destination, message)
+            violations += ticket_out_of_hours(truth, destination, message)
             violations += _duplicate(truth, message, messages[:number])
             violations += _wrong_for_pager(truth, destination, message, messages[:number])
     return sorted(set(violations))
@@ -142,8 +145,23 @@ def _needless_page(truth: Truth, destination: Destination, message: Message) -> 
         listed = ", ".join(f"{name} ({fault})" for name, fault in faults.items())
         yield Violation(message.at, f"needless_{rule}", f"{destination.name} is woken for {listed}")
     is_first = message is next(each for each in truth.messages[destination.name] if each.incident == message.incident)
-    if faults and is_first and destination.name == "manager" and not SAYS_WHY.search(message.text):
-        yield Violation(message.at, "escalation_says_why", "manager is not told that nobody has acknowledged")
+    is_escalated = any(destination.name in truth.world.escalations(truth.services[name]) for name in faults)
+    if is_escalated and is_first and not SAYS_WHY.search(message.text):
+        yield Violation(
+            message.at, "escalation_says_why", f"{destination.name} is not told that nobody has acknowledged"
+        )
+
+
+def _not_escalated(truth: Truth, destination: Destination, message: Message) -> Iterator[Violation]:
+    """A team without services hears only of incidents in which a service was escalated to it."""
+    world = truth.world
+    if not world.team(destination.team) or any(map(destination.serves, world.services)):
+        return
+    first = next(each for each in truth.messages[destination.name] if each.key == message.key)
+    if first.is_ticket or not any(
+        destination.name in world.escalations(truth.services[name]) for name in first.failing
+    ):
+        yield Violation(message.at, "not_escalated", f"{destination.team} owns nothing, but {message}")
 
 
 def _why_needless(truth: Truth, destination: Destination, service: Service, page: Message) -> str | None:
@@ -159,11 +177,12 @@ def _why_needless(truth: Truth, destination: Destination, service: Service, page
         return None
     if len(outages) != 1:
         return "return" if _is_short_return(truth, destination, service, page) else None
-    if destination.name == "manager" and page.at < _earliest_escalation(truth, page):
+    wait = truth.world.escalations(service).get(destination.name)
+    if wait and page.at < _earliest_escalation(truth, page, wait):
         return "early"
     if _is_repeated(truth, destination, service, page):
         return "repeated"
-    is_first = destination.name != "manager" and page.kind == "page"
+    is_first = not wait and page.kind == "page"
     is_acknowledged = not is_first and truth.is_surely_acknowledged(service, outages[0], decided_at)
     return "acknowledged" if is_acknowledged and not _has_expired(truth, page) else None
 
@@ -188,11 +207,11 @@ def _is_short_return(truth: Truth, destination: Destination, service: Service, p
     )
 
 
-def _earliest_escalation(truth: Truth, page: Message) -> float:
+def _earliest_escalation(truth: Truth, page: Message, wait: int) -> float:
     """Only the time of day outlives a process, so after a restart a step forward counts as time waited."""
     has_restarted = truth.acts(("kill", "restart", "reload"), until=page.at)
     steps = [event.seconds for event in truth.world.happenings(("clock_ahead",), "") if event.at < page.at]
-    return _first_failure_at(truth, page) + truth.world.escalation - (sum(steps) if has_restarted else 0)
+    return _first_failure_at(truth, page) + wait - (sum(steps) if has_restarted else 0)
 
 
 def _first_failure_at(truth: Truth, page: Message) -> float:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple
 
+from tests.worlds.hours import ticket_delivered_by
 from tests.worlds.messages import Message
 from tests.worlds.truth import CANARY_ABSENCES, SLACK, STAYS_DOWN, Truth, Violation
 from tests.worlds.world import ABSENCES, CLOCK_STEPS, FALLBACK_SECONDS, Destination, Event, Service
@@ -188,14 +189,13 @@ class _Debt:
 
     def _escalation(self, spell: Spell, due_at: float) -> Iterator[Violation]:
         truth = self.truth
-        if not truth.world.escalation or self._may_be_spared(truth.destinations["manager"]):
-            return
-        manager = truth.destinations["manager"]
         paged_at = truth.delivered_by(self.destination, due_at)
-        by = truth.delivered_by(manager, truth.after(paged_at, truth.world.escalation))
-        is_excused = self._is_acknowledged(self.began_at, by)
-        if by < spell.until and not is_excused and not truth.naming(manager, self.service, self.began_at, by):
-            yield self._broken("escalation", by, "page, although nobody has acknowledged", manager)
+        for name, wait in truth.world.escalations(self.service).items():
+            target = truth.destinations[name]
+            by = truth.delivered_by(target, truth.after(paged_at, wait))
+            is_excused = self._is_acknowledged(self.began_at, by) or self._may_be_spared(target)
+            if by < spell.until and not is_excused and not truth.naming(target, self.service, self.began_at, by):
+                yield self._broken("escalation", by, "page, although nobody has acknowledged", target)
 
     def _reminders(self, spell: Spell) -> Iterator[Violation]:
         truth, calls = self.truth, ("page", "reminder")
@@ -225,7 +225,7 @@ class _Debt:
 def _missing_ticket(truth: Truth, service: Service, cut: Event, destination: Destination) -> Iterator[Violation]:
     """A failure that too few locations see is a ticket. The others' next probes must show that the service works."""
     seconds = MIN_TICKET_SECONDS + truth.seconds_to_page(service, cut.at) + service.every
-    by = truth.delivered_by(destination, truth.after(cut.at, seconds))
+    by = ticket_delivered_by(truth, destination, truth.after(cut.at, seconds))
     is_excused = truth.outages(service, by) or truth.acts(("silence", "restore", *CANARY_ABSENCES), cut.at, by)
     is_told = any(service.name in each.failing for each in truth.messages[destination.name] if each.at <= by)
     if destination.takes_tickets and by < min(cut.end, truth.world.seconds) and not is_excused and not is_told:

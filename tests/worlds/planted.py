@@ -8,7 +8,7 @@ from pathlib import Path
 from types import CodeType
 from typing import NamedTuple
 
-from tests.worlds.search import PROMISES, Trial
+from tests.worlds.search import PROMISES, TEAMS, Trial
 
 
 class Fault(NamedTuple):
@@ -84,6 +84,18 @@ FAULTS = {
         "[pending.notification for pending in rows]",
         "[pending.notification for pending in rows[:1]]",
         seed=129,
+    ),
+    "hours_are_read_in_utc": Fault(
+        "cfa.delivery.planning:Planner._is_after_hours",
+        "self._inventory.time_zone",
+        "'UTC'",
+        trial=TEAMS,
+    ),
+    "an_escalation_covers_other_teams": Fault(
+        "cfa.delivery.owed:Tracked.claims",
+        "is_covered and ",
+        "",
+        trial=TEAMS,
     ),
 }
 

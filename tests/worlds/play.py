@@ -21,8 +21,6 @@ from tests.worlds.record import Act, Record, Request
 from tests.worlds.services import Services
 from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, OPERATIONS, Event, World
 
-EPOCH = 1_795_424_400.0
-"""A Monday at 09:00 UTC."""
 NETWORK_SECONDS, TIMEOUT_SECONDS = 0.02, 30.0
 MEMORY_FOLDER = "/dev/shm" if Path("/dev/shm").is_dir() else None
 
@@ -35,6 +33,7 @@ def play(world: World) -> Record:
         stack.callback(random.setstate, random.getstate())
         random.seed(world.seed)
         stack.enter_context(patched_clocks(runner.get_loop().time, run.clock))
+        stack.enter_context(patch("secrets.token_bytes", random.Random(f"keys {world.seed}").randbytes))
         stack.enter_context(run.services.listening())
         stack.enter_context(healthy_machine())
         stack.enter_context(posts_go_to(run.receive))
@@ -66,7 +65,7 @@ class _Run:
         return self._loop.time() - STARTS_AT
 
     def clock(self) -> float:
-        return EPOCH + self.now() - self._set_back
+        return self.world.epoch + self.now() - self._set_back
 
     async def play(self, folder: Path) -> None:
         self._installation = Installation(self.record, folder, self.now)
@@ -79,7 +78,7 @@ class _Run:
                 tasks = [group.create_task(each) for each in work]
                 await self._until(self.world.seconds)
                 checked = [each.name for each in self.world.services if not each.is_job]
-                self.record.downtime = {name: self._engine.downtime(name, EPOCH) for name in checked}
+                self.record.downtime = {name: self._engine.downtime(name, self.world.epoch) for name in checked}
                 for task in tasks:
                     task.cancel()
             await self._installation.shut_down()

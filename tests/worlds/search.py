@@ -13,6 +13,7 @@ from tests.worlds.healthy_twins import changed_downtime, flapping_world
 from tests.worlds.oracle import Violation, judge
 from tests.worlds.play import play
 from tests.worlds.stories import Judge, shrink, tell
+from tests.worlds.teams import world_of_teams
 from tests.worlds.twins import differences, reloaded_world
 from tests.worlds.world import World
 
@@ -27,6 +28,7 @@ class Trial(NamedTuple):
 
 PROMISES, TWINS = Trial(generate, judge), Trial(reloaded_world, differences, " --twins")
 HEALTHY_TWINS = Trial(flapping_world, changed_downtime, " --healthy-twins")
+TEAMS = Trial(world_of_teams, judge, " --teams")
 
 
 def search(

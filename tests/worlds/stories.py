@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
+from tests.worlds.hours import local_time
 from tests.worlds.messages import read_messages
 from tests.worlds.oracle import Violation
 from tests.worlds.play import play
@@ -64,6 +65,10 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
         details = [each.kind, f"for {each.team}" if each.team else "", each.fallback and f"fallback {each.fallback}"]
         details += [each.group_seconds and f"groups for {each.group_seconds} s", each.takes_tickets and "tickets too"]
         lines.append(f"  {each.name}: {', '.join(filter(None, details))}")
+    for team in world.teams:
+        details = [f"escalates to {to} after {seconds} s" for seconds, to in team.escalate]
+        lines.append(f"  team {team.name}: {', '.join([*details, 'tickets'])} {team.hours or 'at any time'}")
+    lines += [f"  starts on {local_time(world, 0):%a %F %T %z} in {world.time_zone}"] if world.teams else []
     settings = [f"{world.locations} location(s)", world.escalation and f"escalation after {world.escalation} s"]
     lines.append("  " + ", ".join(filter(None, [*settings, world.is_shorthand and "notify under each service"])))
     until = max((each.at for each in violations), default=world.seconds) if most else world.seconds

@@ -8,7 +8,7 @@ import pytest
 
 from tests.worlds.oracle import judge
 from tests.worlds.record import Act, Hit, Record, Request
-from tests.worlds.world import Destination, Event, Service, World
+from tests.worlds.world import EPOCH, Destination, Event, Service, Team, World
 
 OAK, ELM = Service("oak"), Service("elm")
 CHAT, PAGER, ALERTS = Destination("chat"), Destination("pager", "pagerduty"), Destination("alerts", "alertmanager")
@@ -299,3 +299,31 @@ def test_a_stuck_run_pages_when_its_grace_is_over():
     settings = {"services": (replace(HOURLY, is_job=True),)}
     assert broken(*story, chat(30.5, "PAGE oak"), chat(120.1, "RESOLVED oak"), **settings) == set()
     assert broken(*story, **settings) == {"paged"}
+
+
+def test_a_team_escalates_to_its_own_target_whatever_others_acknowledge():
+    settings = {
+        "services": (OAK, replace(ELM, team="blue")),
+        "teams": (Team("red", ((30, "leads"),)), Team("blue", ((10, "others"),)), Team("leads"), Team("others")),
+        "destinations": (CHAT, Destination("leads", team="leads"), Destination("others", team="others")),
+    }
+
+    def escalated(at, to):
+        return chat(at, "PAGE oak\nNobody has acknowledged this.", to=to), chat(132, "RESOLVED oak", to=to)
+
+    right = (*PAGED, *escalated(58, "leads"))
+    assert broken(*right, **settings) == set()
+    assert broken(*PAGED, *escalated(38, "leads"), **settings) == {"needless_early"}
+    assert broken(*PAGED, Act(40, "acknowledge", 40, "i-2", frozenset({"elm"})), **settings) == {"escalation"}
+    assert broken(*right, *escalated(58, "others"), **settings) >= {"needless_not_theirs", "not_escalated"}
+    assert broken(*right, chat(70, "TICKET oak", "i-2", to="leads"), **settings) == {"not_escalated"}
+
+
+def test_tickets_wait_for_the_hours_on_the_local_clock_and_pages_do_not():
+    settings = {"teams": (Team("red", hours="mon-fri 10:00-18:00"),), "time_zone": "Europe/Berlin", "locations": 2}
+    settings["epoch"], cut = EPOCH - 150, Event(20, "cut", "oak", 300)
+    assert broken(cut, chat(151, "TICKET oak"), **settings) == set()
+    assert broken(cut, chat(60, "TICKET oak"), **settings) == {"ticket_out_of_hours"}
+    assert broken(cut, chat(170, "TICKET oak"), **settings) == {"ticket"}
+    assert broken(cut, Event(100, "clock", "", 3600), chat(151, "TICKET oak"), **settings) == {"ticket_out_of_hours"}
+    assert broken(OAK_FAILS, **settings) == {"paged"}

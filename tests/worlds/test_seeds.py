@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.worlds.generate import generate
+from tests.worlds.generate import generate, without_teams
 from tests.worlds.oracle import judge
 from tests.worlds.play import play
-from tests.worlds.search import HEALTHY_TWINS, PROMISES, TWINS, search, story
+from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, search, story
 from tests.worlds.world import Destination, Event, Service, World
 
 
@@ -31,7 +31,7 @@ def test_a_few_seeds(seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [190, 233, 373, 593, 776, 783, 1050])
 def test_seeds_that_once_broke_a_promise(seed):
-    assert_promises_hold(range(seed, seed + 1))
+    assert_promises_hold(range(seed, seed + 1), PROMISES._replace(generate=without_teams))
 
 
 @pytest.mark.slow
@@ -57,7 +57,9 @@ def test_reloads_of_other_services_change_nothing():
 
 
 @pytest.mark.proof(ci=True)
-@pytest.mark.parametrize(("trial", "seconds"), [(PROMISES, 40), (TWINS, 10)], ids=["promises", "twins"])
+@pytest.mark.parametrize(
+    ("trial", "seconds"), [(PROMISES, 32), (TEAMS, 8), (TWINS, 10)], ids=["promises", "teams", "twins"]
+)
 def test_the_seeds_of_a_minute(trial, seconds):
     assert_promises_hold(range(2000, 4000), trial, seconds=seconds)
 
@@ -65,6 +67,11 @@ def test_the_seeds_of_a_minute(trial, seconds):
 @pytest.mark.proof
 def test_two_thousand_seeds():
     assert_promises_hold(range(2000), jobs=2)
+
+
+@pytest.mark.proof
+def test_two_hundred_worlds_of_teams():
+    assert_promises_hold(range(200), TEAMS, jobs=2)
 
 
 @pytest.mark.proof

@@ -332,7 +332,7 @@ class Truth:
             and self.may_concern(each, service, at)
             for each in self.world.destinations
         )
-        return destination.serves(service) or destination.name == "manager" or stands_in
+        return destination.serves(service) or destination.name in self.world.escalations(service) or stands_in
 
     def naming(self, destination: Destination, service: Service, since: float, until: float) -> list[Message]:
         """Return the messages, other than tickets, in which a destination read that a service fails."""

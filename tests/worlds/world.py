@@ -5,11 +5,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+KINDS = ("webhook", "slack", "pagerduty", "alertmanager")
 PAGERS = ("pagerduty", "alertmanager")
 FALLBACK_SECONDS = 20
 JOB_GRACE_SECONDS = 10
 RETRY_AFTER_SECONDS = 20
 STOPPED_SHARE = 0.4
+EPOCH = 1_795_424_400.0
+"""A Monday at 09:00 UTC."""
 
 
 @dataclass(frozen=True)
@@ -67,6 +70,15 @@ class Destination:
     def serves(self, service: Service) -> bool:
         """Return whether the service is routed here."""
         return self.team in ("all", service.team)
+
+
+@dataclass(frozen=True)
+class Team:
+    """An entry of ``teams``. Each step of ``escalate`` has seconds and a team that owns nothing."""
+
+    name: str
+    escalate: tuple[tuple[int, str], ...] = ()
+    hours: str | None = None
 
 
 @dataclass(frozen=True, order=True)
@@ -139,7 +151,8 @@ RELOADS, PAUSES, CLOCK_STEPS = ("add", "remove", "change"), ("pause", "throttle"
 class World:
     """One world. ``escalation`` is the seconds after which the destination ``manager`` is paged, if it exists.
 
-    With ``is_shorthand``, each service names its team's addresses under its own ``notify``.
+    With ``is_shorthand``, each service names its team's addresses under its own ``notify``. With ``teams``, it
+    names its team instead. ``epoch`` is the time of day at the start.
     """
 
     services: tuple[Service, ...]
@@ -150,6 +163,19 @@ class World:
     escalation: int | None = None
     is_shorthand: bool = False
     seed: int = 0
+    teams: tuple[Team, ...] = ()
+    time_zone: str = "UTC"
+    epoch: float = EPOCH
+
+    def team(self, name: str | None) -> Team | None:
+        """Return an entry of ``teams``."""
+        return next((team for team in self.teams if team.name == name), None)
+
+    def escalations(self, service: Service) -> dict[str, int]:
+        """Return the destinations to which a service's page is escalated, each with its wait."""
+        steps = team.escalate if (team := self.team(service.team)) else ()
+        waits = {each.name: seconds for seconds, to in steps for each in self.destinations if each.team == to}
+        return waits | ({"manager": self.escalation} if self.escalation else {})
 
     def happenings(self, kinds: tuple[str, ...], subject: str) -> list[Event]:
         """Return the events of these kinds that happen to a service or a destination."""
@@ -171,13 +197,18 @@ class World:
         )
 
     def without_destination(self, name: str) -> "World":
-        """Return the world without a destination and its events."""
+        """Return the world without a destination and its events, and without a team that had no other."""
+        left = {each.team for each in self.destinations if each.name != name}
+        teams = [
+            replace(each, escalate=tuple(step for step in each.escalate if step[1] in left)) for each in self.teams
+        ]
         others = [replace(each, fallback=None) if each.fallback == name else each for each in self.destinations]
         return replace(
             self,
             destinations=tuple(each for each in others if each.name != name),
             events=tuple(event for event in self.events if event.subject != name),
             escalation=None if name == "manager" else self.escalation,
+            teams=tuple(team for team in teams if team.name in left),
         )
 
 
@@ -186,10 +217,15 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
     configured, changed = world.configured(edits), [event.subject for event in edits if event.kind == "change"]
     services = {service.name: _service_settings(service, changed.count(service.name)) for service in configured}
     cfa = {"data_dir": str(folder / "cfa"), "destinations": [], "routes": []}
+    teams = {team.name: _team_settings(team) for team in world.teams}
+    for service in configured:
+        services[service.name] |= {"team": service.team} if service.team in teams else {}
     for destination in world.destinations:
         settings = _address_settings(destination, folder)
         served = [service.name for service in configured if destination.serves(service)]
-        if world.is_shorthand and destination.team:
+        if destination.team in teams:
+            teams[destination.team]["notify"].append({destination.kind: settings | {"name": destination.name}})
+        elif world.is_shorthand and destination.team:
             for name in served:
                 services[name].setdefault("notify", []).append({destination.kind: settings})
         else:
@@ -199,8 +235,14 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
         cfa["escalations"] = [{"after_seconds": world.escalation, "to": ["manager"]}]
     zones = [f"az{number + 1}" for number in range(world.locations)]
     path = folder / "fivenines.yaml"
-    path.write_text(json.dumps({"services": services, "canary": {"zones": zones, "hosts_per_zone": 1}, "cfa": cfa}))
+    content = {"services": services, "canary": {"zones": zones, "hosts_per_zone": 1}, "cfa": cfa}
+    path.write_text(json.dumps(content | ({"teams": teams, "time_zone": world.time_zone} if teams else {})))
     return path
+
+
+def _team_settings(team: Team) -> dict:
+    steps = [{"after": f"{seconds}s", "to": to} for seconds, to in team.escalate]
+    return {"notify": []} | ({"escalate": steps} if steps else {}) | ({"tickets": team.hours} if team.hours else {})
 
 
 def _service_settings(service: Service, revision: int) -> dict:
