@@ -16,6 +16,7 @@ from cfa.config.policy import (
 )
 from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
+from cfa.detectors.checks.needed import as_needed
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
 from cfa.detectors.fleet.detector import FleetDetector
@@ -28,6 +29,7 @@ from cfa.detectors.store.detector import CanaryDetector
 from cfa.detectors.store.observers import ObserverTrust
 from cfa.detectors.store.request_outcomes import RequestOutcomes
 from cfa.detectors.store.server_view import ServersView
+from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity
 from cfa.incidents.open_incidents import OpenIncidents
 from cfa.incidents.silence import expand_scope
@@ -80,7 +82,7 @@ class EvaluatorState:
         self._indexed_path_count = 0
         counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(
-            Evidence(self._widen_scope, self._causes, self.is_failing, self._is_watched), config.inventory
+            Evidence(self._widen_scope, self._causes, self.is_failing, self._is_watched, self._needed), config.inventory
         )
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
         self.faults = self.triage.faults
@@ -119,6 +121,9 @@ class EvaluatorState:
         """Return the zones that are the scope of an open page."""
         incidents = (triaged.incident for triaged in self.triage.incidents.values() if triaged.told_at is not None)
         return {each.scope["zone"] for each in incidents if "zone" in each.scope and each.state == "open"}
+
+    def _needed(self, service: str) -> NeededService:
+        return as_needed(self.checks.monitor(service))
 
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
         return not incident.affected or self.checks.is_watched(incident, service, at)
