@@ -89,6 +89,7 @@ FAULTS = {
         "cfa.delivery.planning:Planner._is_after_hours",
         "self._inventory.time_zone",
         "'UTC'",
+        seed=1,
         trial=TEAMS,
     ),
     "an_escalation_covers_other_teams": Fault(
