@@ -28,8 +28,11 @@ defaults:
   remind: null                      # time between repeats of an unacknowledged page, or off; null: 1h
   runbook: null                     # URL of the instructions that pages link to
   owner: null                       # the team or person responsible
+  team: null                        # the key under `teams` of the team that is notified
 # The services to monitor: name → URLs, or checks with an objective (docs/guide/services.md).
 services: {}
+# Team → its title, notify, escalate and tickets (docs/guide/teams.md).
+teams: {}
 # Where to send pages and tickets, e.g. {mail: ops@example.org}. Shorthand for cfa.destinations.
 notify: []
 # A weekly or monthly report, or a list of them (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
@@ -416,7 +419,7 @@ cfa:
   operator_token_file: null
   # File with the token for reading; null: everyone who can connect may read.
   read_token_file: null
-  # Base URL of the links in pages.
+  # Base URL of the links in pages, and of sign-in links.
   console_url: "http://127.0.0.1:8080"
   # Rarely probed operation → its interval in seconds; `fivenines up` copies canary.operation_cadence_seconds.
   seldom_asked_seconds: {}
@@ -425,7 +428,8 @@ cfa:
   # When services page. The top-level defaults and services fill this in; set it here for a service of canary.checks.
   alerts:
     default: {page_after_seconds: null, quorum: null, remind_seconds: null, runbook: null, owner: null}
-    services: {}                    # service → the same keys, title, and needs: [SERVICE, …]
+    services: {}                    # service → the same keys, title, team, and needs: [SERVICE, …]
+    teams: {}                       # team → its title; the top-level teams fills this in
   services: {}                      # probe interval of each service in seconds; fivenines fills this in
   jobs: {}                          # schedule and token of each service with a heartbeat; fivenines fills this in
   removed: {}                       # services and checks removed from this file, whose incidents are closed; fivenines fills this in
@@ -439,6 +443,10 @@ console:
   cfa_token_file: null
   # File with the password for browser logins; null: no login.
   read_token_file: null
+  # Whether reading needs a sign-in too, at the console and the alarm engine.
+  private: false
+  # Single sign-on through a proxy: user_header, groups_header, trusted_proxies, operators, token_file (docs/guide/teams.md).
+  login: null
   # Region → console URL, for the links in the header, and this console's region; `fivenines up` fills these in.
   regions: {}
   region: null
