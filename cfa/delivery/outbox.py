@@ -208,8 +208,13 @@ class _DestinationWorker:
 
     async def _deliver(self, batch: Batch) -> None:
         messages = self._pacer.messages(batch, self._outbox._clock())
+        rows = {pending.number: pending.notification for pending in batch}
+        signed = [  # a condensed message shows the state of its last row, so its link stands for that row
+            replace(sent, link=self._outbox.sign(replace(rows[numbers[-1]], at=sent.at)).link)
+            for numbers, sent in messages.items()
+        ]
         try:
-            remark = await self._send(list(messages.values()), [pending.number for pending in batch])
+            remark = await self._send(signed, list(rows))
         except DeliveryFailed as failure:
             keys = {number: sent.key for numbers, sent in messages.items() for number in numbers}
             if accepted := tuple(pending for pending in batch if keys[pending.number] in failure.accepted):
@@ -290,7 +295,7 @@ class _DestinationWorker:
 
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
         """Make one attempt. Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code."""
-        now, notifications = self._outbox._clock(), [self._outbox.sign(each) for each in notifications]
+        now = self._outbox._clock()
         if len(notifications) == 1 or not isinstance(self._destination, BatchingDestination):
             attempt = asyncio.ensure_future(self._destination.send(notifications[0], now))
         else:

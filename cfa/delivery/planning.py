@@ -193,7 +193,9 @@ class Planner:
         is_too_soon = is_reported and now - record.sent_at < UPDATE_SECONDS
         was_named = not is_reported and self._was_named(record.last, alert)
         carrier = None
-        if page and not is_reported and (was_named or page[1].is_audible):
+        # Whoever acknowledged a page here did not answer for an alert that had paged only elsewhere until then.
+        is_handed_over = page and not told and alert.has_paged and alert.changed_at < (page[1].acknowledged_at or 0.0)
+        if page and not is_reported and not is_handed_over and (was_named or page[1].is_audible):
             # Only the alert's own time follows a clock that is set back.
             carrier = page[0] if tracked.may_ride(alert, min(page[0].page_sent_at, page[1].changed_at)) else None
         causes = set() if is_reported else {cause.service for cause in alert.causes}

@@ -34,13 +34,12 @@ class Follower(NamedTuple):
     def is_covered(self, window: Mute, needed: NeededService, at: float) -> bool:
         """Return whether a service under an active window explains this failure, or its next result still may."""
         is_held, lag = window.id in self.alert.muted_by, min(needed.lag_seconds, MAX_LAG_SECONDS)
+        if self.alert.has_paged and not is_held:  # a failure that the work causes later does not take a page back
+            latest = max(self.since, min(window.starts_at, self.since + lag))
+            return any(start <= latest and end > at for start, end in needed.failures)
         ends = (end for start, end in needed.failures if is_held or start - lag <= self.since)
         end = max(ends, default=0.0)
-        if end > at:
-            return True
-        if self.alert.has_paged and not is_held:
-            return False
-        if end > window.starts_at and not self.outlasts(end):
+        if end > at or (end > window.starts_at and not self.outlasts(end)):
             return True
         return max(needed.healthy_at, window.starts_at) <= self.since and at < self.since + lag
 

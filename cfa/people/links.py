@@ -55,7 +55,7 @@ class LinkSigner:
 
 
 def covered_alerts(sent: Notification, tracked: Tracked, destination: str, renames: Renames) -> list[AlertStatus]:
-    """Return a destination's alerts that still fire: those of the message, and those that its page has stood for since.
+    """Return a destination's alerts that still fire: those of the message, and its own that its page has stood for since.
 
     A failure that has come back since the message is another outage.
     """
@@ -65,7 +65,7 @@ def covered_alerts(sent: Notification, tracked: Tracked, destination: str, renam
     reported = [told for told in sent.told if told.stage != "resolved"]
     named, pages = {renames.name(told.service) for told in reported}, {told.page_sent_at for told in reported} - {0.0}
     earlier = {renames.name(part.service): len(part.earlier) for part in sent.incident.affected}
-    covered = []
+    own, covered = tracked.routed.get(destination, {}), []
     for told in record.open:
         alert, part = tracked.alerts.get(told.service), tracked.parts.get(told.service)
         returns = incident.returns_of(part)
@@ -76,7 +76,7 @@ def covered_alerts(sent: Notification, tracked: Tracked, destination: str, renam
             alert
             and alert.phase == "firing"
             and not has_come_back
-            and (told.service in named or told.page_sent_at in pages)
+            and (told.service in named or (told.service in own and told.page_sent_at in pages))
         ):
             covered.append(alert)
     return covered

@@ -53,7 +53,7 @@ class PeopleApi:
         submit: Callable[[OperatorAction], Awaitable[object]],
     ) -> None:
         self._engine, self._store, self._access, self._submit = engine, store, access, submit
-        self._failures: deque[tuple[float, object]] = deque(maxlen=1_000)
+        self._failures: deque[float] = deque(maxlen=MAX_FAILURES_PER_MINUTE)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the routes to ``router``."""
@@ -108,12 +108,12 @@ class PeopleApi:
 
     async def _sign_in(self, request: web.Request) -> web.Response:
         body, at = await json_body(request, LinkRequest), time.monotonic()
-        client = (request.remote, body.client)
-        if sum(at - failed_at < 60 and who == client for failed_at, who in self._failures) >= MAX_FAILURES_PER_MINUTE:
-            raise RequestRejected(429, "too_many", "Too many sign-ins have failed. Try again in a minute.")
         result = await self._store.run(self._store.open_link, body.link, self._engine.now(), confirm=body.confirm)
         if isinstance(result, str):
-            self._failures.append((at, client))
+            # A valid link always works: it cannot be guessed, and a stranger must not lock out who is on call.
+            if sum(at - failed_at < 60 for failed_at in self._failures) >= MAX_FAILURES_PER_MINUTE:
+                raise RequestRejected(429, "too_many", "Too many sign-ins have failed. Try again in a minute.")
+            self._failures.append(at)
             status, text = _LINK_PROBLEMS[result]
             raise RequestRejected(status, f"link_{result}", f"{text}. Ask for a new one (fivenines users add NAME).")
         return json_response(SignIn(*result))
@@ -146,7 +146,7 @@ class PeopleApi:
             services = tuple(filter(None, waiting))
             await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
         message = compose(sent, MessageContext(config.console_url, config.inventory))
-        facts = [row[:2] for row in (*message.services, *message.facts)]
+        facts = [(row[0], row[1]) for row in (*message.services, *message.facts)]
         return json_response(
             LinkedPage(sent.incident.id, message.title, message.lead, facts, body.confirm or not waiting)
         )

@@ -37,7 +37,7 @@ class LinkPages:
         return self.page(request, "Not available", detail, 503, active=error_view(error, request).values["link"])
 
     async def _follow(self, request: web.Request) -> web.Response:
-        body = LinkRequest(request.match_info["link"], request.method == "POST", request.remote or "")
+        body = LinkRequest(request.match_info["link"], request.method == "POST")
         try:
             if body.confirm:
                 check_origin(request)
@@ -69,7 +69,9 @@ class LinkPages:
 
     async def _sign_out(self, request: web.Request) -> web.Response:
         check_origin(request)
-        await self._engine.send_action("DELETE", "/v1/session", None, self._visitors.session_of(request))
+        reply = await self._engine.send_action("DELETE", "/v1/session", None, self._visitors.session_of(request))
+        if reply.status != 200:
+            raise Unavailable("The session could not be ended")
         self._visitors.set_session(request, response := json_response({}), "")
         return response
 

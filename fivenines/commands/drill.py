@@ -112,10 +112,8 @@ def run_(
         if chart is not None:
             _check_chart(chart, scenarios * repeat)
         if simulated:
-            replay_options = {"--file": file, "--lasts": lasts, "--config": config}
-            rows, real_seconds = _run_simulated(
-                scenarios, loaded, replay_options, seed=seed, repeat=repeat, trace=trace
-            )
+            options = {"--file": file, "--lasts": lasts, "--config": config}
+            rows, real_seconds = _run_simulated(scenarios, loaded, options, seed=seed, repeat=repeat, trace=trace)
         else:
             rows, real_seconds = asyncio.run(_run_all(loaded, scenarios * repeat, seed)), None
     except (ScenarioError, ValueError, StartupConflict, StackFailed, NotRunning, ControlError, DrillFailed) as error:

@@ -170,13 +170,8 @@ def exclude(
         request |= {"start": start_at, "end": end_at, "where": filters}
         description = format_time_range(interval_of(start_at), interval_of(end_at - 1e-6) + INTERVAL_SECONDS)
         try:
-            check_exclusion_filters(
-                {} if anyway else filters,
-                start_at,
-                end_at,
-                LedgerClient.from_config(settings),
-                settings.collector.data_dir,
-            )
+            client = LedgerClient.from_config(settings)
+            check_exclusion_filters({} if anyway else filters, start_at, end_at, client, settings.collector.data_dir)
         except OSError as error:
             fail(f"fivenines ledger exclude: {error}")
     else:

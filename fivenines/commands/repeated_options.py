@@ -19,9 +19,8 @@ class NoRepeatedOptionsGroup(TyperGroup):
         while isinstance(command, TyperGroup) and remaining:
             command = command.get_command(ctx, remaining.pop(0))
         if isinstance(command, TyperCommand) and not ctx.resilient_parsing:  # skip during shell completion
-            _, _, used_options = command.make_parser(typer.Context(command, resilient_parsing=True)).parse_args(
-                remaining
-            )
+            trial = typer.Context(command, resilient_parsing=True, help_option_names=ctx.help_option_names)
+            _, _, used_options = command.make_parser(trial).parse_args(remaining)
             for option, times in Counter(used_options).items():
                 if times > 1 and isinstance(option, TyperOption) and not (option.multiple or option.is_flag):
                     fail(

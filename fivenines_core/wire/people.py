@@ -18,11 +18,10 @@ class User(msgspec.Struct, frozen=True):
 
 
 class LinkRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A look at a ``link``, or with ``confirm`` its use. ``client`` is the browser's address, for the rate limit."""
+    """A look at a ``link``, or with ``confirm`` its use."""
 
     link: str
     confirm: bool = False
-    client: str = ""
 
 
 class SignIn(msgspec.Struct, frozen=True):

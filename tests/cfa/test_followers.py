@@ -32,6 +32,7 @@ def run(story, until, **outages):
         pytest.param(5, NEVER, (60, 999), 80, id="db is healthy"),
         pytest.param(60, NEVER, (60, 999), 120, id="db is healthy and seldom probed"),
         pytest.param(5, (200, 999), (60, 999), 80, id="failed long before"),
+        pytest.param(60, (160, 999), (60, 999), 120, id="paged shortly before"),
         pytest.param(5, (60, 200), (60, 999), 220, id="outlasts the recovery"),
         pytest.param(5, (60, 100), (200, 999), 220, id="fails after the recovery"),
     ],

@@ -7,8 +7,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-import msgspec
-
 from tests.worlds.record import Record, Request
 
 HEADINGS = {"PAGE": "page", "UPDATE": "update", "REMINDER": "reminder", "RESOLVED": "resolved", "TICKET": "ticket"}
@@ -60,7 +58,9 @@ def _incident(link: str) -> str:
     path, _, last = link.partition("?")[0].rpartition("/")
     if not path.endswith("/ack"):
         return last
-    return msgspec.msgpack.decode(base64.urlsafe_b64decode(f"{last.partition('.')[0]}=="))[0]
+    packed = base64.urlsafe_b64decode(f"{last.partition('.')[0]}==")
+    start, length = (3, packed[2]) if packed[1] == 0xD9 else (2, packed[1] - 0xA0)  # MessagePack's two short strings
+    return packed[start : start + length].decode()
 
 
 def _read(record: Record, request: Request, text: str, link: str) -> Message:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS
-from cfa.detectors.checks.target import Target, Timing
+from cfa.detectors.checks.target import GRACE_SECONDS, Target, Timing
 from cfa.statistics.spans import Stretch, worst_of
 
 MAX_STRETCHES = 256
@@ -34,7 +34,8 @@ class DownCheck(msgspec.Struct, kw_only=True):
 
     def until(self, at: float) -> Stretch:
         """Return its downtime up to ``at``, or until its results stopped."""
-        return Stretch(self.since, at if self.is_known_at(at) else float(round(self.known_until)), self.share)
+        end = at if self.is_known_at(at) else max(self.since, float(round(self.known_until - GRACE_SECONDS)))
+        return Stretch(self.since, end, self.share)
 
 
 class DowntimeMeter(msgspec.Struct):

@@ -212,3 +212,26 @@ async def test_a_fire_drill_has_a_working_link(company):
     assert (await company.engine("POST", "/v1/fire-drills", body={"by": "ann"})).status == 201
     await company.tap(await company.page())
     assert await company.actions() == [("acknowledge", OPS)]
+
+
+async def test_a_link_leaves_out_what_another_team_escalated_later(company):
+    (step,) = company.config.escalations
+    await company.reload(escalations=(step.model_copy(update={"to": ("team-web-slack",)}),))
+    await company.page("db", "blog")
+    link = company.link("web")
+    await company.wait(610, "db", "blog")
+    assert "db" in str(company.got["web"][-1])
+    await company.tap(link)
+    assert company.acknowledged() == {"blog": WEB}
+
+
+async def test_a_service_that_moves_to_a_team_pages_it_despite_its_acknowledgement(company):
+    await company.page("db", "blog")
+    await company.run(10, "db", "blog")
+    await company.tap(company.link("web"))
+    await company.run(3, "db", "blog")
+    company.got["web"].clear()
+    routes = tuple(route.model_copy(update={"services": ()}) for route in company.config.routes)
+    await company.reload(routes=routes)
+    await company.run(20, "db", "blog")
+    assert "PAGE" in str(company.got["web"])

@@ -44,10 +44,11 @@ async def test_failed_sign_ins_are_limited_for_a_minute(company, monkeypatch):
     assert (await company.console("POST", "/signin/wrong")).status == 404
 
 
-async def test_a_caller_cannot_escape_the_limit_by_naming_other_clients(company):
-    for number in range(101):
-        reply = await company.engine("POST", "/v1/sign-in", {}, {"link": "wrong", "client": str(number)})
+async def test_failed_sign_ins_at_the_engine_are_limited_and_lock_nobody_out(company):
+    for _ in range(11):
+        reply = await company.engine("POST", "/v1/sign-in", {}, {"link": "wrong"})
     assert reply.status == 429
+    assert await company.name_of(await company.sign_in("ann")) == "ann"
 
 
 async def test_a_session_ends_after_thirty_idle_days(company):
