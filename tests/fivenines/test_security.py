@@ -113,4 +113,4 @@ def test_the_resolved_configuration_is_private(tmp_path: Path) -> None:
     """Also where an older version left a file that everyone could read."""
     (tmp_path / resolved.RESOLVED).touch(0o644)
     resolved.save(tmp_path, Config(), Config())
-    assert [file.stat().st_mode & 0o777 for file in tmp_path.iterdir()] == [0o600, 0o600]
+    assert [file.stat().st_mode & 0o777 for file in tmp_path.iterdir()] == [0o600] * 3
