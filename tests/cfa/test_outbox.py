@@ -148,7 +148,7 @@ async def test_open_incidents_are_told_again_until_they_end(tmp_path: Path) -> N
         put(store, planner, ("a", "trigger"))
         outbox = Outbox(store, [place], clock=clock, monotonic=clock)
         async with running(outbox.run()):
-            await eventually(lambda: len(place.taken) == 1)
+            await eventually(lambda: outbox.outcomes.get(("am", "delivered")) == 1)
             for _ in range(3):
                 before = len(place.taken)
                 clock.at += 61.0
@@ -156,7 +156,7 @@ async def test_open_incidents_are_told_again_until_they_end(tmp_path: Path) -> N
                 await eventually(_more_than(place, before))
             await store.run(put, store, planner, ("a", "resolve"))
             outbox.wake()
-            await eventually(lambda: place.taken[-1] == "i-a/resolve/1")
+            await eventually(lambda: outbox.outcomes["am", "delivered"] == 2)
             clock.at += 300.0
             outbox.wake()
             await eventually(lambda: place.taken[-2] == "i-a/resolve/1")

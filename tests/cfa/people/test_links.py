@@ -231,7 +231,7 @@ async def test_a_service_that_moves_to_a_team_pages_it_despite_its_acknowledgeme
     await company.tap(company.link("web"))
     await company.run(3, "db", "blog")
     company.got["web"].clear()
-    routes = tuple(route.model_copy(update={"scope": {}}) for route in company.config.routes)
+    routes = tuple(route.model_copy(update={"tables": ()}) for route in company.config.routes)
     await company.reload(routes=routes)
     await company.run(20, "db", "blog")
     assert "PAGE" in str(company.got["web"])
