@@ -13,7 +13,7 @@ MAX_LAG_SECONDS = 180.0
 
 
 class NeededService(NamedTuple):
-    """What is known of a needed service.
+    """The latest results of a needed service.
 
     ``failures`` are its latest; one that lasts ends in the future. All its checks have succeeded at or after
     ``healthy_at``. A failure may take ``lag_seconds`` to show.

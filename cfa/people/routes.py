@@ -146,7 +146,7 @@ class PeopleApi:
             services = tuple(filter(None, waiting))
             await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
         message = compose(sent, MessageContext(config.console_url, config.inventory))
-        facts = [(row[0], row[1]) for row in (*message.services, *message.facts)]
+        facts = [row[:2] for row in message.services] + [fact[:2] for fact in message.facts]
         return json_response(
             LinkedPage(sent.incident.id, message.title, message.lead, facts, body.confirm or not waiting)
         )

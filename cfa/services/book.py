@@ -24,7 +24,7 @@ DOWN_SHARE = 0.5
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
-    """What the alarm engine knows from ``since`` on. Without an engine it is empty, and everything is estimated.
+    """The alarm engine's records from ``since`` on. Without an engine it is empty, and everything is estimated.
 
     ``outages`` are by service and id, and ``windows`` are the excluded maintenance. Services may have former names.
     """

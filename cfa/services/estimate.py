@@ -71,7 +71,7 @@ class IntervalShares:
 
 @dataclass(slots=True)
 class SourceCounts:
-    """What one source counted of one service."""
+    """The counts of one service from one source."""
 
     watched: list[Span] = field(default_factory=list)
     chunks: list[Floats] = field(default_factory=lambda: [_NO_FAILURES])

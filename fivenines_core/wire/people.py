@@ -1,4 +1,4 @@
-"""What the console and the alarm engine exchange about users, sessions and links (pure)."""
+"""Messages between the console and the alarm engine about users, sessions and links (pure)."""
 
 from typing import Literal
 
