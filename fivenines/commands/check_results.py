@@ -58,6 +58,11 @@ class CheckResult(msgspec.Struct, frozen=True):
         return self.verdict if self.verdict.reason else self.trace.warning or self.verdict
 
     @property
+    def total_ms(self) -> float:
+        """The duration of all steps, or else of all phases."""
+        return sum(step.ms for step in self.trace.steps) or sum(ms or 0.0 for ms in _phase_times(self.trace).values())
+
+    @property
     def body(self) -> str | None:
         """The start of a failed check's response."""
         return (self.trace.attributes or {}).get(BODY)
@@ -96,8 +101,7 @@ def format_steps(result: CheckResult) -> list[str]:
 def format_rows(result: CheckResult) -> list[tuple[str, ...]]:
     """Return the result as table rows (status, check name, target and details), with one more for each of its steps."""
     trace = result.trace
-    total_ms = sum(step.ms for step in trace.steps) or sum(ms or 0.0 for ms in _phase_times(trace).values())
-    details = result.problem or ", ".join(filter(None, (_describe_response(trace), f"{total_ms:.0f} ms")))
+    details = result.problem or ", ".join(filter(None, (_describe_response(trace), f"{result.total_ms:.0f} ms")))
     steps = (
         ("", "", f"  {number}. {step.label}", step.state + ("" if step.state == "skipped" else f", {step.ms:.0f} ms"))
         for number, step in enumerate(trace.steps, 1)

@@ -19,6 +19,7 @@ SECTIONS = {
     "Start and configure": {
         "up": "up:up",
         "watch": "watch:watch",
+        "test": "pipeline:run_tests",
         "import": "importing:import_checks",
         "locations": "locations:app",
         "users": "users:app",

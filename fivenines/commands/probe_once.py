@@ -1,6 +1,6 @@
 """Run checks once from this process, as a canary would, and return the results (shell).
 
-``fivenines watch`` and ``fivenines config check --ask`` use this.
+``fivenines watch``, ``fivenines test`` and ``fivenines config check --ask`` use this.
 """
 
 import asyncio
@@ -33,13 +33,14 @@ MAX_CONCURRENT_PROBES = 64
 """More could use up this process's files, or delay each other past their timeouts."""
 
 
-async def run_configured_checks(config: Config) -> list[CheckResult]:
-    """Run the checks of a loaded file that this machine runs, with remedies in the terms of that file."""
+async def run_configured_checks(config: Config, checks: Iterable[Kind] | None = None) -> list[CheckResult]:
+    """Run ``checks`` of a loaded file, or all that this machine runs, with remedies in the terms of that file."""
     tree, written = config.origin.tree, {}
     for check, location in zip(config.canary.checks, check_locations(tree), strict=False):
         node = locate(location, tree)[1]
         written[check.name] = Written(node.value if isinstance(node.value, dict) else (), location[0] == "services")
-    results = await run_checks(config.canary.share_of(*config.own_zones).checks, config.canary)
+    checks = config.canary.share_of(*config.own_zones).checks if checks is None else checks
+    results = await run_checks(checks, config.canary)
     return [msgspec.structs.replace(result, written=written.get(result.check.name, Written())) for result in results]
 
 

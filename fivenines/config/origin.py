@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from fivenines_core.io.yaml_node import Node
+from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.masking import Secret
 
 
@@ -14,12 +14,13 @@ class Purpose:
 
     Only the variables that the sections in ``needs`` use must be set; None means all. ``saved_variables`` returns, for
     a state directory, values for those that the environment lacks. ``zone`` is the only one of ``canary.zones``
-    whose canary runs here; None means all of them.
+    whose canary runs here; None means all of them. No variable under a path in ``unused`` is needed.
     """
 
     needs: Collection[str] | None = None
     saved_variables: Callable[[Path], Mapping[str, str]] | None = None
     zone: str | None = None
+    unused: Collection[KeyPath] = ()
 
 
 EVERYTHING = Purpose()

@@ -40,6 +40,7 @@ class Source:
         self._zone = purpose.zone
         elsewhere = probed_elsewhere(self.tree, purpose.zone) if self._variables.unset else ()
         needed = (use for use in self._variables.unset if is_needed(use.path, purpose.needs, elsewhere))
+        needed = (use for use in needed if not any(use.path[: len(path)] == path for path in purpose.unused))
         self.problems = [*map(_unset_message, needed), *mistakes(self.tree)]
 
     def _state_dir(self) -> Path:
