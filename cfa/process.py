@@ -7,9 +7,8 @@ drills and scheduled reports run beside it as background tasks.
 import asyncio
 import logging
 import math
-import ssl
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -56,12 +55,13 @@ from cfa.incidents.notification import LOG
 from cfa.people.links import KINDS, LinkSigner
 from cfa.reports.weekly import ScheduledReports
 from cfa.services.live import LiveUptime
-from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
 from fivenines_core.io.disk_watch import watch_disk
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.model.listening import listener_url
 
 logger = logging.getLogger("cfa")
 
@@ -82,16 +82,11 @@ async def open_feed(config: CfaConfig, store: StateStore, stack: AsyncExitStack)
 
 
 def _connect(config: CfaConfig, urls: Sequence[str], stack: AsyncExitStack) -> dict[str, CollectorClient]:
-    tls = _collector_tls(config, urls)
+    tls = collector_tls(config.collector_tls, *urls)
     clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in dict.fromkeys(urls)}
     for client in clients.values():
         stack.push_async_callback(client.close)
     return clients
-
-
-def _collector_tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | None:
-    tls, is_needed = config.collector_tls, any(url.startswith("https:") for url in urls)
-    return client_tls(tls.ca_file, tls.certificate_file, tls.key_file) if is_needed else None
 
 
 def look_after_engine(
@@ -158,7 +153,7 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
             await run_active()
         else:
             await store.run(store.track_changes)
-            tls = _collector_tls(config, config.feed_urls)
+            tls = collector_tls(config.collector_tls, *config.feed_urls)
             await PairMember(config, store, tls, build_access(config)).run(run_active, ready)
 
 
@@ -166,7 +161,7 @@ async def _run_active(
     config: CfaConfig, store: StateStore, ports: Ports, ready: asyncio.Event | None, pair: PairMember | None = None
 ) -> None:
     async with build(config, store, ports, pair) as alarm_engine, listening(alarm_engine.app, config.host, config.port):
-        logger.info("judging on http://%s:%d from entry %d", config.host, config.port, alarm_engine.engine.cursor)
+        logger.info("judging on %s from entry %d", listener_url(config.host, config.port), alarm_engine.engine.cursor)
         if ready is not None:
             ready.set()
         await alarm_engine.run()
@@ -248,7 +243,7 @@ async def _wire_counters(
     if url is None:
         TablesApi(lambda: engine.evaluator.counters.counter_set).add_routes(router)
         return {}
-    collector = CollectorClient(url, config.collector_token_file, _collector_tls(config, [url]))
+    collector = CollectorClient(url, config.collector_token_file, collector_tls(config.collector_tls, url))
     stack.push_async_callback(collector.close)
     settings = (config.region, engine.evaluator.statistics.objective, config.false_pages_each, config.table_groups)
     pipeline = await CounterPipeline.open(
@@ -283,7 +278,7 @@ def _build_registry(*collectors: Any) -> CollectorRegistry:
 
 def _build_application(config: CfaConfig, engine: Engine, api: Api, mitigator: Mitigator) -> web.Application:
     app = api.application()
-    ledger_tls = _collector_tls(config, config.ledger_urls)
+    ledger_tls = collector_tls(config.collector_tls, *config.ledger_urls)
     history = HistoryApi(engine, api.services, ledger_tls)
     api.add_ledger_routes(app, ledger_tls)
     app.router.add_get("/v1/mitigations", mitigator.get)

@@ -16,6 +16,7 @@ from grafana_api.grafana_face import GrafanaFace
 from dashboards.boards.board import Json
 from dashboards.build import BOARDS
 from dashboards.config import GrafanaConfig
+from fivenines_core.io.requests_trust import system_trust
 from fivenines_core.io.secret_file import read_token
 
 TIMEOUT_SECONDS = 10.0
@@ -78,8 +79,9 @@ def push(config: GrafanaConfig, client: GrafanaClient | None = None) -> list[str
     """Push every dashboard to the configured folder, returning a status line each. Raises :class:`GrafanaError`."""
     try:
         client = client or connect(config)
-        folder = _folder_uid(client, config.folder)
-        return [_upsert(client, config, folder, board) for board in BOARDS.values()]
+        with system_trust():
+            folder = _folder_uid(client, config.folder)
+            return [_upsert(client, config, folder, board) for board in BOARDS.values()]
     except GrafanaUnauthorizedError as error:
         raise GrafanaRefused(f"{config.url} does not accept the token; is grafana.token_file current?") from error
     except GrafanaClientError as error:

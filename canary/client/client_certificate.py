@@ -15,7 +15,7 @@ from time import monotonic
 
 from canary.client.trace import AttemptFailed, Trace
 from canary.config.connection import ConnectionSettings
-from fivenines_core.io.certificates import load_certificate
+from fivenines_core.io.certificates import load_certificate, unverified_context
 from fivenines_core.wire.observation import Phase
 
 HANG_UPS = ("connection_reset", "connection_closed")
@@ -101,8 +101,7 @@ def _observing_context(settings: ConnectionSettings, received: set[int]) -> ssl.
         if direction == "read" and content == _HANDSHAKE:
             received.add(message)
 
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context = unverified_context()
     context._msg_callback = observe  # type: ignore[attr-defined]  # Python has no public way to see the request
     if settings.certificate_file is not None:
         load_certificate(context, settings.certificate_file, settings.key_file or settings.certificate_file)

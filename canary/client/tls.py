@@ -40,9 +40,6 @@ def reloading_context(
 
     def build() -> ssl.SSLContext:
         context = verifying_context(ca_file)
-        # Verify alike in every Python: 3.13 rejects certificates that customers' programs accept ("What's New In
-        # Python 3.13", ssl).
-        context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
         context.options |= ssl.OP_NO_TICKET  # every fresh handshake is a full one
         prefer_x25519(context)
         context.check_hostname = verified == "chain and name"

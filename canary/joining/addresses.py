@@ -1,12 +1,11 @@
 """Read the centre's URL as people type it, and choose the proxy that leads to it (pure)."""
 
-import contextlib
-import ipaddress
 from collections.abc import Mapping
 from urllib.parse import urlsplit
 
 from canary.config.connection import parse_proxy
-from canary.config.names import host_and_port, to_ascii_name
+from canary.config.names import to_ascii_name
+from fivenines_core.model.proxies import environment_proxy
 
 _EXAMPLE = "write it as `fivenines locations add` printed it, such as https://monitor.example:8443"
 
@@ -31,27 +30,11 @@ def centre_url(text: str) -> str:
 
 
 def proxy_for(host: str, port: int, environ: Mapping[str, str]) -> str | None:
-    """Return the URL in ``HTTPS_PROXY`` unless ``NO_PROXY`` exempts the host. Raises ``ValueError`` for a bad URL.
-
-    As with curl, the variables' lower-case names come first.
-    """
-    proxy = (environ.get("https_proxy") or environ.get("HTTPS_PROXY") or "").strip()
-    exempt = (environ.get("no_proxy") or environ.get("NO_PROXY") or "").replace(",", " ").lower().split()
-    if not proxy or any(_matches(entry, host, port) for entry in exempt):
+    """Return the URL in ``HTTPS_PROXY`` unless ``NO_PROXY`` exempts the host. Raises ``ValueError`` for a bad URL."""
+    if (url := environment_proxy("https", host, port, environ)) is None:
         return None
-    url = proxy if "://" in proxy else f"http://{proxy}"
     try:
         parse_proxy(url)
     except ValueError as error:
         raise ValueError(f"HTTPS_PROXY: {error}") from None
     return url
-
-
-def _matches(entry: str, host: str, port: int) -> bool:
-    """Return True if an entry of ``NO_PROXY`` covers the host: ``*``, a network, or a domain with an optional port."""
-    with contextlib.suppress(ValueError):
-        return ipaddress.ip_address(host) in ipaddress.ip_network(entry, strict=False)
-    with contextlib.suppress(ValueError):
-        domain, entry_port = host_and_port(entry.lstrip("*."), port)
-        return entry_port == port and f".{host}".rstrip(".").endswith(f".{domain}".rstrip("."))
-    return entry == "*"

@@ -22,6 +22,7 @@ from canary.client.trace import AttemptFailed
 from canary.config.connection import ProxySettings
 from canary.joining.addresses import proxy_for
 from canary.reporting.http import bearer
+from fivenines_core.io.certificates import unverified_context
 from fivenines_core.model.join_token import pin_of
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate, GatewayAddress
@@ -72,8 +73,7 @@ class GatewayLink:
         self._headers = f"Host: {parts.netloc}\r\n{bearer(secret)}\r\n"
         proxy = proxy_for(self._host, self._port, environ)
         self._proxy = Proxy(proxy, ProxySettings()) if proxy else None
-        self._any_certificate = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        self._any_certificate.check_hostname, self._any_certificate.verify_mode = False, ssl.CERT_NONE
+        self._any_certificate = unverified_context()
         self._connection: HttpConnection | None = None
 
     async def dial(self) -> HttpConnection:

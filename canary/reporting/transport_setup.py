@@ -9,7 +9,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from canary.config import CanaryConfig
-from canary.config.transport import CollectorTlsConfig
 from canary.reporting.absence import missed_probes
 from canary.reporting.backlog import BoundBatch, MemoryStore, SpoolStorage
 from canary.reporting.confirmation_requests import (
@@ -24,10 +23,9 @@ from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
 from canary.reporting.transport import Transport
 from canary.schedule.plan import Host
-from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.nats_access import require_packages
-from fivenines_core.io.reloading import ReloadingValue
 
 logger = logging.getLogger("canary")
 
@@ -96,7 +94,7 @@ def build_transports(config: CanaryConfig, token: Secret, rank: int) -> list[Tra
         return [JetStreamTransport(config.jetstream)]
     urls = config.collectors
     first = rank % len(urls)
-    tls = _tls(config.collector_tls) if any(url.startswith("https:") for url in urls) else None
+    tls = _tls(config)
     return [HttpTransport(url, token, tls) for url in (*urls[first:], *urls[:first])]
 
 
@@ -106,10 +104,10 @@ def confirmation_sources(config: CanaryConfig, token: Secret) -> list[Confirmati
         return []
     if config.jetstream is not None:
         return [JetStreamConfirmationSource(config.jetstream)]
-    tls = _tls(config.collector_tls) if any(url.startswith("https:") for url in config.collectors) else None
+    tls = _tls(config)
     return [HttpConfirmationSource(url, token, tls) for url in config.collectors]
 
 
-def _tls(config: CollectorTlsConfig) -> ReloadingValue[ssl.SSLContext]:
-    files = (config.ca_file, config.certificate_file, config.key_file)
-    return ReloadingValue(lambda: client_tls(*files), *files)
+def _tls(config: CanaryConfig) -> Callable[[], ssl.SSLContext] | None:
+    context = collector_tls(config.collector_tls, *config.collectors)
+    return (lambda: context) if context else None

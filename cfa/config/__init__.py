@@ -22,6 +22,7 @@ from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.listening import without_wildcard
 from fivenines_core.model.time_zones import TimeZone
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
@@ -252,6 +253,11 @@ class CfaConfig(Frozen):
         description="Maps a rarely probed operation to the time between its probes. The operation's results are "
         "not reported as missing during that time.",
     )
+
+    @field_validator("console_url")
+    @classmethod
+    def _replace_wildcard(cls, url: str) -> str:
+        return without_wildcard(url)
 
     @field_validator("inventory", mode="before")
     @classmethod

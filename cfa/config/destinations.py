@@ -5,7 +5,6 @@ rejected, because URLs are shown in logs and in the console. Those of Slack and 
 """
 
 import hashlib
-import ipaddress
 import re
 from collections.abc import Iterable
 from pathlib import Path
@@ -15,6 +14,7 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 from cfa.config.hours import Hours
+from fivenines_core.model.listening import is_loopback
 
 DestinationKind = Literal["log", "webhook", "alertmanager", "pagerduty", "slack", "smtp", "apprise"]
 NotifiedSeverity = Literal["page", "ticket"]
@@ -61,14 +61,6 @@ def checked_url(url: str) -> str:
     if parts.scheme not in ("http", "https") or not parts.hostname:
         raise ValueError(f"{url!r} is not an http:// or https:// address")
     return url
-
-
-def is_loopback(host: str) -> bool:
-    """Return whether a host name or address refers to this machine's loopback interface."""
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
 
 
 def is_mail_address(text: str) -> bool:

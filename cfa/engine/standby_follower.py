@@ -13,6 +13,7 @@ from cfa.engine.state.database import StateStore
 from cfa.engine.state.replica_rows import Changes, ReplicaPosition
 from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.http_client import http_session
 
 logger = logging.getLogger("cfa.pair.follower")
 
@@ -28,8 +29,8 @@ class Follower:
         self._pair = pair
         self._store = store
         self._monotonic = monotonic
-        tls = client_tls(pair.ca_file) if pair.ca_file else True
-        self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls))
+        tls = client_tls(pair.ca_file) if pair.ca_file else None
+        self._session = http_session(tls)
         self._started_at = monotonic()
         self.synced_at: float | None = None
         """Monotonic time at which the peer last responded and had no changes left to send."""

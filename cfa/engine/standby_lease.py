@@ -20,6 +20,7 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.collector_client import bearer_header
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
 
 logger = logging.getLogger("cfa.pair.lease")
@@ -60,7 +61,7 @@ class Lease:
         self._token_file, self._pair_token_file = token_file, pair_token_file
         self._monotonic = monotonic
         self._until = float("-inf")
-        self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls or True))
+        self._session = http_session(tls)
         self.epoch = 0
         self.other_holder = ""
         """The name of the other engine, if it holds the lease."""

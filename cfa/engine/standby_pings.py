@@ -6,6 +6,7 @@ from aiohttp import web
 
 from cfa.config.destinations import Pair
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.responses import RequestRejected, json_body
 from fivenines_core.wire.ping import PING_PATH, PingRequest
 
@@ -22,7 +23,7 @@ async def relay_ping(pair: Pair, request: web.Request) -> web.Response:
     url, tls = pair.peer.rstrip("/") + PING_PATH, client_tls(pair.ca_file) if pair.ca_file else True
     try:
         async with (
-            aiohttp.ClientSession(timeout=TIMEOUT) as session,
+            http_session(timeout=TIMEOUT) as session,
             session.post(url, data=relayed, ssl=tls, allow_redirects=False) as response,
         ):
             return web.Response(body=await response.read(), status=response.status, content_type="application/json")

@@ -12,6 +12,7 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.port import FeedGap, FeedUnavailable
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -45,8 +46,7 @@ class CollectorClient:
         """Open the session. For https, ``tls`` defaults to the system's CAs and no client certificate."""
         self._url = url.rstrip("/")
         self._token_file = token_file
-        connector = aiohttp.TCPConnector(ssl=tls or True)
-        self._session = aiohttp.ClientSession(connector=connector, read_bufsize=1 << 20)
+        self._session = http_session(tls, read_bufsize=1 << 20)
 
     async def close(self) -> None:
         """Close the connections."""

@@ -7,7 +7,7 @@ from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
 from cfa.reports.files import REPORT_TIMEOUT_SECONDS
 from cfa.services.ledgers import CombinedLedgers
-from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.wire.totals import Totals
 
 
@@ -29,9 +29,7 @@ async def fetch_counters(config: CfaConfig, starts: range) -> Totals | None:
 
 @contextlib.asynccontextmanager
 async def _connect(config: CfaConfig, url: str) -> AsyncIterator[CollectorClient]:
-    files = config.collector_tls
-    tls = client_tls(files.ca_file, files.certificate_file, files.key_file) if url.startswith("https:") else None
-    collector = CollectorClient(url, config.collector_token_file, tls)
+    collector = CollectorClient(url, config.collector_token_file, collector_tls(config.collector_tls, url))
     try:
         yield collector
     finally:

@@ -16,6 +16,7 @@ from cfa.reports.page import render
 from cfa.reports.period import Period
 from cfa.reports.sheets import write_csv, write_parquet, write_xlsx
 from cfa.services.book import UptimeRecord
+from fivenines_core.io.http_client import http_session
 
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
@@ -55,7 +56,7 @@ async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[s
     timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=3.0)
     try:
         async with (
-            aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
+            http_session(timeout=timeout, headers=headers) as session,
             session.get(f"{cfa_url.rstrip('/')}{path}", params=query) as response,
         ):
             body = await response.read()

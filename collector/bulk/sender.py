@@ -25,6 +25,7 @@ import aiohttp
 import msgspec
 
 from collector.bulk.outgoing import Outgoing
+from fivenines_core.io.http_client import http_session
 
 logger = logging.getLogger("collector.sender")
 
@@ -45,7 +46,7 @@ class CounterSender:
         self._session: aiohttp.ClientSession | None = None
 
     async def __aenter__(self) -> Self:
-        self._session = aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=TIMEOUT_SECONDS))
+        self._session = http_session(timeout=aiohttp.ClientTimeout(total=TIMEOUT_SECONDS))
         return self
 
     async def __aexit__(

@@ -1,39 +1,15 @@
 """Pydantic model of the ``gateway`` section of ``fivenines.yaml``: the port that joined canaries dial (pure)."""
 
-import ipaddress
 import re
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import Self
 from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
+from fivenines_core.model.listening import ListenAddress
+
 DEFAULT_PORT = 8443
-_LISTEN = re.compile(r"(?:(?:\[(?P<ipv6>[^\]]+)\]|(?P<host>[\w.-]*|\*)):)?(?P<port>\d{1,5})", re.ASCII)
-
-
-class ListenAddress(NamedTuple):
-    """An address to listen on. An empty ``host`` means all addresses of the machine."""
-
-    host: str
-    port: int
-
-    @classmethod
-    def parse(cls, text: str) -> Self:
-        """Parse ``PORT``, ``:PORT``, ``HOST:PORT`` or ``[IPV6]:PORT``. Raises ``ValueError``."""
-        match = _LISTEN.fullmatch(text.strip())
-        if match is None or not 0 < int(match["port"]) < 65536:
-            raise ValueError(f"write PORT or HOST:PORT, such as 8443, 10.0.0.5:8443 or [::]:8443, not {text!r}")
-        host = str(ipaddress.IPv6Address(match["ipv6"])) if match["ipv6"] else match["host"] or ""
-        return cls(host.strip("*"), int(match["port"]))
-
-    @property
-    def is_wildcard(self) -> bool:
-        """True if the host is not one address that a client could dial."""
-        return self.host in ("", "0.0.0.0", "::")  # noqa: S104 -- a comparison
-
-    def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
 class GatewayConfig(BaseModel):

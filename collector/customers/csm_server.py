@@ -243,7 +243,7 @@ def kernel_drop_count(sock: socket.socket) -> int:
 
 
 def _open_socket(config: CustomersConfig) -> socket.socket:
-    sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    sock = socket.socket(socket.AF_INET6 if ":" in config.csm_host else socket.AF_INET, socket.SOCK_DGRAM)
     try:
         _enlarge_buffer(sock, config.csm_buffer_bytes)
         sock.setblocking(False)

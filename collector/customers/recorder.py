@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from collector.customers.vocabulary import bucket_of
+from fivenines_core.io.certificates import verifying_context
 from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
@@ -191,8 +192,12 @@ class Recorder:
 
     def _post(self, body: bytes) -> bool:
         """Post a batch. Return True if it needs no retry, having been accepted or permanently rejected."""
-        connection_class = http.client.HTTPSConnection if self._url.scheme == "https" else http.client.HTTPConnection
-        connection = connection_class(self._url.hostname or "", self._url.port, timeout=5.0)
+        host, port = self._url.hostname or "", self._url.port
+        connection = (
+            http.client.HTTPSConnection(host, port, timeout=5.0, context=verifying_context(None))
+            if self._url.scheme == "https"
+            else http.client.HTTPConnection(host, port, timeout=5.0)
+        )
         try:
             connection.request("POST", f"{self._url.path.rstrip('/')}/v1/batches", body, self._headers)
             response = connection.getresponse()

@@ -30,7 +30,9 @@ from collector.export.totals import CELLS_MAX, ChangedKeys
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.http_client import http_session, proxy_of, tcp_connector
 from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("collector")
@@ -61,10 +63,10 @@ class RemoteWriteClient:
     def __init__(self, config: RemoteWriteConfig) -> None:
         self._config = config
         files = (config.ca_file, config.client_certificate_file, config.client_key_file)
-        self._session = aiohttp.ClientSession(
+        self._session = http_session(
             timeout=aiohttp.ClientTimeout(total=config.timeout_seconds),
-            connector=aiohttp.TCPConnector(
-                limit=config.shards, ssl=client_tls(*files) if config.url.startswith("https:") else True
+            connector=tcp_connector(
+                client_tls(*files) if config.url.startswith("https:") else None, limit=config.shards
             ),
             auto_decompress=False,
         )
@@ -82,7 +84,11 @@ class RemoteWriteClient:
         compressed = self._compress(body, codec="snappy", asbytes=True)  # the block format, which remote write requires
         try:
             async with self._session.post(
-                self._config.url, data=compressed, headers=headers, allow_redirects=False
+                self._config.url,
+                data=compressed,
+                headers=headers,
+                allow_redirects=False,
+                proxy=proxy_of(self._config.url),
             ) as response:
                 error_body = b"" if response.status < 300 else await response.content.read(_ERROR_BODY_BYTES_MAX)
                 moved = (
@@ -93,7 +99,7 @@ class RemoteWriteClient:
         except TimeoutError:
             return ReceiverResponse(None, "no answer in time")
         except (aiohttp.ClientError, OSError) as error:
-            return ReceiverResponse(None, str(error) or type(error).__name__)
+            return ReceiverResponse(None, without_secrets(str(error)) or type(error).__name__)
 
     def _credentials(self) -> dict[str, str]:
         config = self._config

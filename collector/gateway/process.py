@@ -15,6 +15,7 @@ from collector.gateway.quiet_log import QuietLog
 from collector.gateway.routes import GatewayApi
 from collector.gateway.upstream import CollectorAddress, Upstream
 from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.listener import ListenerOptions, listening
 
 logger = logging.getLogger("gateway")
@@ -43,7 +44,7 @@ async def run(
         decompress=False,
         cancel_on_hangup=True,
     )
-    async with aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar()) as session:
+    async with http_session(cookie_jar=aiohttp.DummyCookieJar()) as session:
         pair = None
         if config.peer is not None:
             if collector.token_file is None:

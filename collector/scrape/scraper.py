@@ -28,6 +28,7 @@ from collector.scrape.server import ScrapedServer, ScrapeResult
 from collector.scrape.service_server import ServiceServer
 from collector.scrape.store_server import StoreServer
 from collector.scrape.unreadable import UnreadableServices
+from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.series import TargetState
 from fivenines_core.wire.troubles import TroubleKind
@@ -51,7 +52,7 @@ class Scraper:
         metrics: Metrics,
         *,
         clock: Callable[[], float] = time.time,
-        session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession,
+        session: Callable[..., aiohttp.ClientSession] = http_session,
     ) -> None:
         """Create the scraper. ``session`` is the factory for its HTTP session."""
         self._session_factory = session
@@ -92,7 +93,7 @@ class Scraper:
         if not self._servers:
             return
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
-        connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=60)
+        connector = tcp_connector(limit=0, keepalive_timeout=60)
         cookies = aiohttp.DummyCookieJar()  # a load balancer's cookie would always lead to the same replica
         async with (
             self._session_factory(

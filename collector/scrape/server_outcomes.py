@@ -20,6 +20,7 @@ from collector.ingest.metrics import Metrics
 from collector.ingest.server_outcome import RouterReport, classify_request, decode, select_traceable_failures
 from collector.ingest.submission import ScrapeSubmission, Submission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
+from fivenines_core.io.http_client import http_session
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import RequestFate
@@ -46,7 +47,7 @@ class ServerOutcomeJoiner:
         writer: LedgerWriter,
         metrics: Metrics,
         *,
-        session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession,
+        session: Callable[..., aiohttp.ClientSession] = http_session,
     ) -> None:
         """Create the joiner. ``session`` is the factory for the HTTP session that queries routers."""
         self._session_factory = session

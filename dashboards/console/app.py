@@ -5,7 +5,6 @@ import logging
 import re
 from pathlib import Path
 
-import aiohttp
 import msgspec
 from aiohttp import web
 from aiohttp.typedefs import Handler
@@ -24,8 +23,10 @@ from dashboards.console.reports import ReportPages
 from dashboards.console.visitors import Visitors
 from dashboards.status.routes import StatusPage
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.listener import ListenerOptions, listening
 from fivenines_core.io.responses import RequestRejected
+from fivenines_core.model.listening import listener_url
 
 logger = logging.getLogger("dashboards")
 
@@ -182,12 +183,12 @@ async def run(
         on_dropped=lambda reason: metrics.count_rejection(f"{reason}_connections"),
         on_response=lambda _request, status: metrics.count_response(status),
     )
-    async with aiohttp.ClientSession() as session:
+    async with http_session() as session:
         engine = AlarmEngineClient(config.cfa, session, config.cfa_token_file)
         app = Console(config, engine, metrics, access).application()
         try:
             async with listening(app, config.host, config.port, options):
-                logger.info("console listens on http://%s:%d", config.host, config.port)
+                logger.info("console listens on %s", listener_url(config.host, config.port))
                 if ready is not None:
                     ready.set()
                 await asyncio.Event().wait()

@@ -17,7 +17,9 @@ from typing import TYPE_CHECKING, Any, Self
 import msgspec
 
 from dashboards.console.banner import JUST_CLOSED_SECONDS
+from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.listening import listener_url
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 
@@ -45,7 +47,10 @@ class AlarmEngineClient:
         self._base_url = (base_url if "://" in base_url else f"http://{base_url}").rstrip("/")
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._timeout_seconds = timeout_seconds
-        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        tls = verifying_context(None) if self._base_url.startswith("https:") else None
+        self._opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls)
+        )
 
     @classmethod
     def from_config(
@@ -54,7 +59,7 @@ class AlarmEngineClient:
         """Create a client for the configured engine; ``token`` defaults to the least privileged readable token."""
         if token is None:
             token = first_readable_token(filter(None, (settings.read_token_file, settings.operator_token_file)))
-        return cls(url or f"http://{settings.host}:{settings.port}", timeout_seconds, token)
+        return cls(url or listener_url(settings.host, settings.port), timeout_seconds, token)
 
     def status(self) -> dict[str, Any]:
         """Return ``GET /v1/status``.

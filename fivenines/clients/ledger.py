@@ -6,10 +6,11 @@ from typing import Any, Self
 import aiohttp
 import msgspec
 
-from collector.config.gateway import ListenAddress
 from fivenines.config import Config
-from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.client_tls import TlsFiles, collector_tls
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.listening import listener_url
 
 TIMEOUT_SECONDS = 120.0
 
@@ -25,23 +26,18 @@ class LedgerRequestFailed(OSError):
 class LedgerClient:
     """Client for one collector's ledger API."""
 
-    def __init__(self, url: str, token_file: Path | None, tls_files: tuple[Path | None, ...] = (None,)) -> None:
+    def __init__(self, url: str, token_file: Path | None, tls_files: TlsFiles) -> None:
         self._url, self._token_file, self._tls_files = url, token_file, tls_files
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
         """Create a client for the configured collector, with the alarm engine's TLS files or else the canaries'."""
         collector, cfa = config.collector, config.cfa
-        address = ListenAddress(collector.host, collector.port)
-        if address.is_wildcard:
-            address = address._replace(host="::1" if address.host == "::" else "127.0.0.1")
-        url = f"{'https' if collector.tls_certificate_file else 'http'}://{address}"
+        url = listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
         if len(cfa.ledger_urls) == 1 and cfa.ledger_urls[0].startswith("https:"):
             url = cfa.ledger_urls[0].rstrip("/")  # it has the name that is in the certificate
         tls = cfa.collector_tls if any(dict(cfa.collector_tls).values()) else config.canary.collector_tls
-        return cls(
-            url, collector.token_file or cfa.collector_token_file, (tls.ca_file, tls.certificate_file, tls.key_file)
-        )
+        return cls(url, collector.token_file or cfa.collector_token_file, tls)
 
     async def get(self, path: str, parameters: dict[str, str]) -> Any:
         """Send a GET and return the JSON response; raise :class:`CollectorUnreachable` or :class:`LedgerRequestFailed`."""
@@ -60,10 +56,8 @@ class LedgerClient:
                 raise LedgerRequestFailed(f"collector.token_file: {error}") from error
         timeout = aiohttp.ClientTimeout(total=TIMEOUT_SECONDS, connect=3.0)
         try:
-            if self._url.startswith("https:"):
-                options["ssl"] = client_tls(*self._tls_files)
             async with (
-                aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
+                http_session(collector_tls(self._tls_files, self._url), timeout=timeout, headers=headers) as session,
                 session.request(method, self._url + path, **options) as response,
             ):
                 body = await response.read()

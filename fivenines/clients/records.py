@@ -32,6 +32,7 @@ from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.clients.running import running_in
 from fivenines.config import Config
+from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import UnobservedRow
@@ -77,7 +78,11 @@ class Records:
         """Use the files of the components that keep them on this machine, and the APIs of the others."""
         collector, cfa = config.collector, config.cfa
         if "collector" not in cfa.model_fields_set:
-            cfa = cfa.model_copy(update={"collector": f"http://{collector.host}:{collector.port}"})
+            cfa = cfa.model_copy(
+                update={
+                    "collector": listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
+                }
+            )
         if "data_dir" not in collector.model_fields_set and (config.state_dir / "collector").exists():
             collector = collector.model_copy(update={"data_dir": config.state_dir / "collector"})
         has_own_folder = "data_dir" in cfa.model_fields_set or not (config.state_dir / "cfa").exists()
@@ -87,7 +92,7 @@ class Records:
         return cls(
             cfa,
             collector if is_local and database_path(collector.data_dir).exists() else None,
-            incidents if incidents.exists() else f"http://{cfa.host}:{cfa.port}",
+            incidents if incidents.exists() else listener_url(cfa.host, cfa.port),
         )
 
     @contextlib.asynccontextmanager

@@ -37,7 +37,8 @@ from fivenines.commands.options import (
 from fivenines.commands.times import parse_time
 from fivenines.config import Config
 from fivenines.config.durations import parse_duration
-from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.client_tls import collector_tls
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.text_file import read_text_file
 
 PROGRESS_SECONDS = 2.0
@@ -157,13 +158,10 @@ async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[lis
         finally:
             folder_source.close()
         return
-    cfa, files = settings.cfa, settings.cfa.collector_tls
-    needs_tls = any(url.startswith("https:") for url in cfa.feed_urls)
-    tls = client_tls(files.ca_file, files.certificate_file, files.key_file) if needs_tls else None
+    cfa = settings.cfa
+    tls = collector_tls(cfa.collector_tls, *cfa.feed_urls)
     async with contextlib.AsyncExitStack() as stack:
-        session = await stack.enter_async_context(
-            aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls or True))
-        )
+        session = await stack.enter_async_context(http_session(tls))
         clients = [CollectorClient(url, cfa.collector_token_file, tls) for url in cfa.feed_urls]
         for client in clients:
             stack.push_async_callback(client.close)

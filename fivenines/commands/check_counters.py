@@ -24,6 +24,7 @@ from collector.scrape.prometheus_server import PrometheusSurvey
 from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
 from collector.scrape.service_server import ServiceServer
+from fivenines_core.io.http_client import http_session
 from fivenines_core.wire.observation import Outcome
 
 
@@ -46,7 +47,7 @@ async def check_counters(
     """Scrape all configured servers concurrently. ``slow_ms`` holds the services' latency limits."""
     timeout = aiohttp.ClientTimeout(total=config.scrape_timeout_seconds)
     cookies = aiohttp.DummyCookieJar()
-    async with aiohttp.ClientSession(timeout=timeout, cookie_jar=cookies, auto_decompress=False) as session:
+    async with http_session(timeout=timeout, cookie_jar=cookies, auto_decompress=False) as session:
         return await asyncio.gather(
             *(
                 _check_server(counters, target, session, (slow_ms or {}).get(counters.service))

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from cfa.api.ping_tokens import token_problems
 from fivenines.config import Config
+from fivenines_core.model.listening import listener_url
 
 MAX_LISTED = 5
 
@@ -40,7 +41,7 @@ def check_jobs(config: Config) -> list[JobCheckResult]:
 def console_url(config: Config) -> str:
     """Return the console's address as ``up`` resolves it: ``cfa.console_url``, or else the console's host and port."""
     is_default = config.cfa.console_url == type(config.cfa)().console_url
-    return f"http://{config.console.host}:{config.console.port}" if is_default else config.cfa.console_url
+    return listener_url(config.console.host, config.console.port) if is_default else config.cfa.console_url
 
 
 def _token_placeholder(file: Path | None) -> str:

@@ -10,7 +10,6 @@ import typer
 
 from canary.client.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from collector.config.gateway import ListenAddress
 from fivenines.commands.options import (
     ConfigOption,
     ListenOption,
@@ -28,6 +27,7 @@ from fivenines.embedded.runtime import configure_logging
 from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.single import serve
 from fivenines_core.io.optional_output import make_output_optional
+from fivenines_core.model.listening import ListenAddress
 
 cluster = typer.Typer(
     help="Run or restore the bundled DynamoDB-compatible store.\n\nExample: fivenines cluster run --zone az1",

@@ -17,6 +17,7 @@ from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.progress import spinner
 from fivenines.config import Config
+from fivenines_core.model.listening import listener_url
 
 WeekOption = Annotated[
     str | None,
@@ -125,7 +126,7 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period) -> Report
     """Fetch a report. A chosen one has its own route: an older engine would ignore a parameter, and tell everything."""
     from cfa.reports.files import fetch_report  # noqa: PLC0415
 
-    url, headers = f"http://{cfa.host}:{cfa.port}", AlarmEngineClient.from_config(cfa).headers
+    url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
     path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
     return asyncio.run(fetch_report(url, period.name, headers, path=path))
 

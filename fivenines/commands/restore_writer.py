@@ -22,6 +22,7 @@ from cluster.api.model.capacity import write_units
 from cluster.archive.restore import Restored
 from cluster.contract.store import Index, Item, Table
 from fivenines.commands.times import parse_time
+from fivenines_core.io.http_client import http_session
 
 BATCH_ITEMS = 25
 BATCH_BYTES = 4 * 1024 * 1024
@@ -179,7 +180,7 @@ async def write_table(
 ) -> int:
     """Create the table ``name``, write all items and return their number; raise :class:`RestoreFailed`."""
     timeout = aiohttp.ClientTimeout(total=30)
-    async with aiohttp.ClientSession(timeout=timeout) as session:
+    async with http_session(timeout=timeout) as session:
         writer = StoreWriter(endpoint, session, signer)
         table, items = restored.table, restored.items()
         # An item written before an index existed can have an invalid key for that index. The index would reject the

@@ -6,7 +6,6 @@ from typing import Annotated
 import typer
 
 from cfa.config.destinations import Destination, destinations_by_name
-from collector.config.gateway import ListenAddress
 from fivenines.commands.check_jobs import welcome_lines
 from fivenines.commands.foreground import make_reloader, run_in_foreground
 from fivenines.commands.options import (
@@ -24,6 +23,7 @@ from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.runtime import run
 from fivenines_core.model.formatting import join_names
+from fivenines_core.model.listening import ListenAddress, listener_url
 from fivenines_core.model.masking import without_secrets
 
 MAX_NAMED_SERVICES = 5
@@ -80,7 +80,7 @@ def _print_welcome(config: Config, listen: ListenAddress | None = None, *, auto_
     names = list(config.services)
     more = f" and {len(names) - MAX_NAMED_SERVICES:,} more" if len(names) > MAX_NAMED_SERVICES else ""
     typer.echo(f"\n  Watching  {' · '.join(names[:MAX_NAMED_SERVICES])}{more}")
-    typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
+    typer.echo(f"  Console   {listener_url(config.console.host, config.console.port)}")
     for line in (*_location_lines(config, listen), *welcome_lines(config)):
         typer.echo(line)
     typer.echo(

@@ -7,12 +7,12 @@ from urllib.parse import urlsplit
 
 import typer
 
-from cfa.config.destinations import is_loopback
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.options_operators import CfaOption, escape_invalid_utf8, operator_client
 from fivenines.commands.output import align_columns
 from fivenines_core.model.formatting import duration
+from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.plain_text import one_line
 
 LOCAL_LINK_WARNING = (
@@ -66,7 +66,7 @@ def add(
         typer.echo(f"Send this link to {one_line(link['name'])} ({link['role']}). It works once, for a day.", err=True)
         typer.echo(link["url"])
     host = urlsplit(link["url"]).hostname
-    if not host or host in ("0.0.0.0", "::") or is_loopback(host):  # noqa: S104 -- nothing listens here
+    if not host or is_loopback(host):
         print_warnings([LOCAL_LINK_WARNING])
 
 

@@ -43,6 +43,10 @@ ObjectiveOption = Annotated[
     str | None,
     typer.Option("--objective", metavar="PERCENT", help="The availability target, such as 99.9. Default: 99.99."),
 ]
+CaFileOption = Annotated[
+    Path | None,
+    typer.Option("--ca-file", help="The CA file that verifies the URLs' certificates. Default: the system's CAs."),
+]
 VersionHeaderOption = Annotated[
     str | None,
     typer.Option(
@@ -64,6 +68,7 @@ def watch(
     page_after: PageAfterOption = None,
     objective: ObjectiveOption = None,
     version_header: VersionHeaderOption = None,
+    ca_file: CaFileOption = None,
     mail_server: Annotated[
         str | None, typer.Option("--mail-server", help="The SMTP server for mailto, as HOST[:PORT].")
     ] = None,
@@ -88,14 +93,14 @@ def watch(
         notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
         options = _parse_service_options(page_after, objective)
         with spinner("waiting for the first responses"):
-            targets = asyncio.run(try_urls(urls, name, loaded))
+            targets = asyncio.run(try_urls(urls, name, loaded, ca_file and ca_file.expanduser()))
     except ValueError as error:
         fail(f"fivenines watch: {without_secrets(str(error), anywhere=True)}")
     for target in targets:
         _print_target(target, version_header)
     if not anyway and not all(target.result.passed for target in targets):
         fail("Nothing is written. Fix the URL, or add --anyway to monitor it as it is.", FINDING)
-    _write_targets(config, loaded, targets, notify_entries, options, version_header)
+    _write_targets(config, loaded, targets, notify_entries, options, version_header, ca_file)
     if start:
         up(config)
 
@@ -107,8 +112,9 @@ def _write_targets(
     notify: list[dict[str, Any]],
     options: dict[str, str],
     version_header: str | None,
+    ca_file: Path | None,
 ) -> None:
-    checks, services = _new_checks(targets, config, version_header)
+    checks, services = _new_checks(targets, config, version_header, ca_file)
     settings = _service_settings(services, checks, options, config)
     _refuse_included_services([*checks, *filter(settings.get, settings)], config, path)
     has_password = any(holds_password(target.url) for target in targets)
@@ -180,7 +186,7 @@ def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
 
 
 def _new_checks(
-    targets: list[Target], config: Config, version_header: str | None
+    targets: list[Target], config: Config, version_header: str | None, ca_file: Path | None
 ) -> tuple[dict[str, list[Check]], list[str]]:
     """Return checks for the URLs that are not monitored yet, by service name, and the services of all the URLs."""
     known: list[tuple[str, Kind]] = [(check.service or check.name, check) for check in config.canary.checks]
@@ -189,11 +195,14 @@ def _new_checks(
     for target in targets:
         check = target.result.check
         service, existing = next((entry for entry in known if target.is_probed_by(entry[1])), (target.service, None))
+        uses_ca_file = ca_file and getattr(check, "ca_file", None) == ca_file.expanduser()
         if existing is None:
             known.append((service, check))
             extras: dict[str, Any] = {"follow": True} if target.redirect else {}
             if version_header and hasattr(check, "version_header"):
                 extras["version_header"] = version_header
+            if uses_ca_file:
+                extras["ca_file"] = str(ca_file)
             if service in config.services and not configured_timeout(config, service):
                 extras["within"] = TIMEOUT  # on the service, it would change the checks that are there already
             key = "get" if target.url.startswith("http") else "url"
@@ -202,6 +211,8 @@ def _new_checks(
             typer.echo(f"{check.target} is already monitored, as {service}.")
             if target.redirect and not getattr(existing, "follow", None):
                 typer.echo("To follow its redirect, add follow: true to its check.")
+            if uses_ca_file and getattr(existing, "ca_file", None) != ca_file:
+                typer.echo(f"To trust this CA, add ca_file: {ca_file} to its check.")
             if version_header and not getattr(existing, "version_header", True):
                 typer.echo(f"To read its version, write its check as {{get: URL, version_header: {version_header}}}.")
         services.append(service)

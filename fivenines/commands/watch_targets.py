@@ -4,11 +4,13 @@ import asyncio
 import json
 import re
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
 from yarl import URL
 
 from canary.kinds.kind import Kind
+from canary.kinds.short_checks import inheritable_settings
 from fivenines.commands.check_results import CheckResult
 from fivenines.commands.probe_once import run_checks
 from fivenines.commands.remedies import redirect_of
@@ -48,19 +50,19 @@ def configured_timeout(config: Config, service: str) -> float | None:
     return within or (config.canary.deadline_seconds if "deadline_seconds" in config.canary.model_fields_set else None)
 
 
-async def try_urls(urls: list[str], name: str | None, config: Config) -> list[Target]:
+async def try_urls(urls: list[str], name: str | None, config: Config, ca_file: Path | None = None) -> list[Target]:
     """Probe each URL with the settings that it would have in ``config``. Raises ``ValueError`` if one is invalid."""
     candidates = [candidate_urls(typed) for typed in urls]
-    return await asyncio.gather(*(_try_candidates(urls, name, config) for urls in candidates))
+    return await asyncio.gather(*(_try_candidates(urls, name, config, ca_file) for urls in candidates))
 
 
-async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Config) -> Target:
+async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Config, ca_file: Path | None) -> Target:
     """Return the first URL at which a server responds, or else the first URL."""
     targets = []
     for url in urls:
-        targets.append(target := await _try(url, name or service_name_from_url(url), config))
+        targets.append(target := await _try(url, name or service_name_from_url(url), config, ca_file))
         if not target.result.passed and redirect_of(target.result.trace):
-            return replace(await _try(url, target.service, config, follow=True), redirect=target.result)
+            return replace(await _try(url, target.service, config, ca_file, follow=True), redirect=target.result)
         if target.result.trace.status is not None:
             return target
         if target.result.verdict.reason.startswith(SCHEME_INDEPENDENT_REASONS):
@@ -68,13 +70,15 @@ async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Confi
     return targets[0]
 
 
-async def _try(url: str, service: str, config: Config, **settings: Any) -> Target:
+async def _try(url: str, service: str, config: Config, ca_file: Path | None, **settings: Any) -> Target:
     try:
         (own,) = parse(json.dumps({"services": {"new": [{"url": url, **settings}]}}), "").services["new"].checks
     except ConfigError as error:
         raise ValueError(re.sub(r"(?m)^\S+ services\S+ ", "", str(error))) from None
     inherited = inherited_settings(own, config.services.get(service) or Service.model_construct(), config.defaults)
     inherited["deadline_seconds"] = configured_timeout(config, service) or parse_seconds(TIMEOUT)
+    if ca_file and "ca_file" in inheritable_settings(own):
+        inherited["ca_file"] = ca_file
     check = own.model_copy(update=inherited)
     results = await run_checks([check], config.canary)
     result = next((result for result in results if not result.passed), results[0])

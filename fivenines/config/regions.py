@@ -13,6 +13,7 @@ from pydantic import BaseModel
 from cfa.config.report import Receiver, ReportConfig
 from cluster.config.topology import REGION_PORTS
 from fivenines.config import Config
+from fivenines_core.model.listening import listener_url
 
 CSM_PORT = 31000
 """The default UDP port to which AWS SDKs send client-side monitoring (CSM) events."""
@@ -52,7 +53,7 @@ def console_urls(config: Config) -> dict[str, str]:
     cluster, console = config.cluster, config.console
     first = console.port - REGION_PORTS * cluster.region_names.index(cluster.region)
     ports = {name: first + REGION_PORTS * number for number, name in enumerate(cluster.regions)}
-    return {name: f"http://{console.host}:{port}" for name, port in ports.items() if name != cluster.witness}
+    return {name: listener_url(console.host, port) for name, port in ports.items() if name != cluster.witness}
 
 
 def _derive_region_config(config: Config, name: str, number: int) -> Config:

@@ -9,6 +9,7 @@ from typing import Any
 import aiohttp
 
 from canary.client.signature import CONTENT_TYPE, Signer
+from fivenines_core.io.http_client import http_session, tcp_connector
 
 TIMEOUT_SECONDS = 3.0
 """Longer than a router's own timeout. A request without a response by then has an unknown outcome."""
@@ -82,7 +83,7 @@ class DrillStoreClient:
 def create_session() -> aiohttp.ClientSession:
     """Create an HTTP session for :class:`DrillStoreClient`."""
     timeout = aiohttp.ClientTimeout(total=TIMEOUT_SECONDS)
-    return aiohttp.ClientSession(timeout=timeout, connector=aiohttp.TCPConnector(limit=0, keepalive_timeout=10.0))
+    return http_session(timeout=timeout, connector=tcp_connector(limit=0, keepalive_timeout=10.0))
 
 
 def _no_response(sent: bool, error: Exception) -> StoreResponse:

@@ -6,9 +6,9 @@ The "stack" is the bundled demo store, the components that monitor it, and a gen
 from dataclasses import dataclass
 
 from cluster.config.topology import Address, Topology
-from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.config.regions import is_witness
+from fivenines_core.model.listening import ListenAddress, listener_url
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +25,7 @@ class ComponentSpec:
     zone: str | None
     ready_url: str
     wave: int
-    listens: tuple[Address, ...] = ()
+    listens: tuple[Address | ListenAddress, ...] = ()
 
     @property
     def section(self) -> str:
@@ -42,39 +42,37 @@ def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec,
     if is_witness(config):
         return zones
     dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
-    traffic = Address(config.traffic.admin_host, config.traffic.admin_port)
+    traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
     return (
         dns,
         *zones,
         *monitoring_components(config),
-        ComponentSpec("traffic", "traffic", None, f"http://{traffic}/ready", 1, (traffic,)),
+        ComponentSpec("traffic", "traffic", None, f"{listener_url(*traffic)}/ready", 1, (traffic,)),
     )
 
 
 def monitoring_components(config: Config) -> tuple[ComponentSpec, ...]:
     """Return the components needed for monitoring: collector, alarm engine and console, then the canaries."""
-    collector = Address(config.collector.host, config.collector.port)
-    cfa = Address(config.cfa.host, config.cfa.port)
-    console = Address(config.console.host, config.console.port)
+    collector = ListenAddress(config.collector.host, config.collector.port)
+    cfa = ListenAddress(config.cfa.host, config.cfa.port)
+    console = ListenAddress(config.console.host, config.console.port)
     canaries = (
-        (zone, Address(config.canary.admin_host, config.canary.admin_port(zone))) for zone in config.canary.zones
+        (zone, ListenAddress(config.canary.admin_host, config.canary.admin_port(zone))) for zone in config.canary.zones
     )
     return (
-        ComponentSpec("collector", "collector", None, f"http://{collector}/ready", 0, (collector,)),
-        ComponentSpec("cfa", "cfa", None, f"http://{cfa}/ready", 0, (cfa,)),
-        ComponentSpec("console", "console", None, f"http://{console}/api/health", 0, (console,)),
+        ComponentSpec("collector", "collector", None, f"{listener_url(*collector)}/ready", 0, (collector,)),
+        ComponentSpec("cfa", "cfa", None, f"{listener_url(*cfa)}/ready", 0, (cfa,)),
+        ComponentSpec("console", "console", None, f"{listener_url(*console)}/api/health", 0, (console,)),
         *(
-            ComponentSpec(f"canary-{zone}", "canary", zone, f"http://{address}/ready", 1, (address,))
+            ComponentSpec(f"canary-{zone}", "canary", zone, f"{listener_url(*address)}/ready", 1, (address,))
             for zone, address in canaries
         ),
     )
 
 
 def gateway_component(address: ListenAddress) -> ComponentSpec:
-    """Return the gateway, which always runs as a task. Only IPv4 addresses that every machine has are checked ahead."""
-    host = address.host or "0.0.0.0"  # noqa: S104 -- the user's choice
-    listens = (Address(host, address.port),) if host in ("0.0.0.0", "127.0.0.1") else ()  # noqa: S104
-    return ComponentSpec("gateway", "gateway", None, "", 0, listens)
+    """Return the gateway, which always runs as a task."""
+    return ComponentSpec("gateway", "gateway", None, "", 0, (address,))
 
 
 def _zone_component(topology: Topology, index: int) -> ComponentSpec:

@@ -6,13 +6,13 @@ from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable
 
 from canary.live_config import LiveConfig
-from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.embedded.component_runner import ComponentRunner
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.restarts import keep_running
+from fivenines_core.model.listening import ListenAddress
 
 READY_TIMEOUT_SECONDS = 10.0
 

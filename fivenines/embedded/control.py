@@ -21,6 +21,7 @@ from cluster.faults.fault import Fault
 from fivenines.embedded.fault_control import FaultControl
 from fivenines.embedded.fault_routing import FaultRefused
 from fivenines.embedded.mitigation import MitigationRefused, Mitigations, Order
+from fivenines_core.io.http_client import http_session
 
 MAX_SOCKET_PATH = 100
 MAX_BODY_BYTES = 64 * 1024
@@ -177,7 +178,7 @@ class ControlClient:
         timeout = aiohttp.ClientTimeout(total=30.0)
         try:
             async with (
-                aiohttp.ClientSession(connector=connector, timeout=timeout) as session,
+                http_session(connector=connector, timeout=timeout) as session,
                 session.request(method, f"http://control{path}", json=body) as response,
             ):
                 reply: dict[str, Any] = await response.json()

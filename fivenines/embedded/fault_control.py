@@ -19,6 +19,7 @@ from cluster.faults.fault import Fault
 from fivenines.config import Config
 from fivenines.embedded.fault_routing import FaultPlan, FaultRefused, plan_fault
 from fivenines.embedded.supervisor import Supervisor
+from fivenines_core.io.http_client import http_session
 
 logger = logging.getLogger("fivenines")
 
@@ -133,7 +134,7 @@ class FaultControl:
                 pass
 
     def _session(self) -> aiohttp.ClientSession:
-        return aiohttp.ClientSession(headers=self._headers, timeout=aiohttp.ClientTimeout(total=5.0))
+        return http_session(headers=self._headers, timeout=aiohttp.ClientTimeout(total=5.0))
 
     async def close(self) -> None:
         """Cancel the expiry timers; the faults themselves end with the stack."""

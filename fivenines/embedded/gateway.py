@@ -3,12 +3,13 @@
 import asyncio
 import socket
 
-from collector.config.gateway import GatewayConfig, ListenAddress
+from collector.config.gateway import GatewayConfig
 from collector.gateway.boards import AssignmentBoard, Workload
 from collector.gateway.upstream import CollectorAddress
 from fivenines.config import Config
 from fivenines.config.assignments import assignment_for
-from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.client_tls import collector_tls
+from fivenines_core.model.listening import ListenAddress, listener_url, without_wildcard
 
 COLLECTOR_KEYS = (
     "collector.host",
@@ -54,14 +55,14 @@ def _workload(config: Config, location: str) -> Workload:
 
 def _collector_address(config: Config) -> CollectorAddress:
     collector, tls = config.collector, config.canary.collector_tls
-    address = ListenAddress(collector.host, collector.port)
-    if address.is_wildcard:
-        address = address._replace(host="::1" if address.host == "::" else "127.0.0.1")
-    url = config.gateway.collector or f"{'https' if collector.tls_certificate_file else 'http'}://{address}"
-    context = client_tls(tls.ca_file, tls.certificate_file, tls.key_file) if url.startswith("https:") else None
+    url = config.gateway.collector or listener_url(
+        collector.host, collector.port, tls=bool(collector.tls_certificate_file)
+    )
+    context = collector_tls(tls, url)
     return CollectorAddress(url.rstrip("/"), collector.token_file, context)
 
 
 def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
     """Return the URL that canaries dial to reach a gateway that listens on ``address``."""
-    return settings.url or f"https://{address._replace(host=socket.gethostname()) if address.is_wildcard else address}"
+    name = socket.gethostname()
+    return without_wildcard(settings.url, name) if settings.url else listener_url(*address, tls=True, name=name)

@@ -12,7 +12,6 @@ from pathlib import Path
 from prometheus_client import disable_created_metrics
 
 from canary.live_config import LiveConfig
-from collector.config.gateway import ListenAddress
 from fivenines.backup.schedule import BackupSchedule
 from fivenines.config import Config, with_renames
 from fivenines.config.successors import as_saved, keep_names, rename_hints
@@ -32,6 +31,7 @@ from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.model.listening import ListenAddress, listener_url
 from fivenines_core.wire.troubles import TroubleKind
 
 PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
@@ -52,7 +52,7 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
     keep_heap_small(large_bytes=1024 * 1024)  # smaller arrays come and go too often for a system call each
     config = reloader.config
     state_dir = config.state_dir.resolve()
-    with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
+    with preflight.lock_state_dir(state_dir, listener_url(config.console.host, config.console.port)):
         preflight.check_ports(_with_gateway(config, EmbeddedGateway(listen)))
         resolved = _prepare_folder(reloader, state_dir)
         for program in PROGRAMS:  # imported late, because most commands need none of them

@@ -14,6 +14,7 @@ from pydantic import BaseModel, ConfigDict
 from cluster.config.topology import Router, Topology
 from cluster.faults.fault import FaultKind
 from fivenines.embedded.fault_control import FaultControl
+from fivenines_core.io.http_client import http_session
 
 REQUEST_TIMEOUT_SECONDS = 2.0
 
@@ -117,4 +118,4 @@ class Mitigations:
         return {key: sorted(names) for key, names in sorted(self._withdrawn.items())}
 
     def _session(self) -> aiohttp.ClientSession:
-        return aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_SECONDS))
+        return http_session(timeout=aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_SECONDS))

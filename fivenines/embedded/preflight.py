@@ -4,6 +4,7 @@ The "stack" is the set of components that one ``fivenines up`` runs on this mach
 """
 
 import contextlib
+import errno
 import fcntl
 import json
 import os
@@ -12,12 +13,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster.config.topology import Address
 from cluster.storage.format import OtherFormat, check
 from fivenines.config import Config
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.used_folder import demo_problem
 from fivenines_core.io.full_disk import unless_disk_full
+from fivenines_core.io.listener import try_listening
 
 
 class StartupConflict(Exception):
@@ -70,11 +71,17 @@ def check_state(data_dir: Path) -> None:
 def check_ports(components: tuple[ComponentSpec, ...]) -> None:
     """Raise :class:`StartupConflict` listing each address in use, the component that needs it and, if known, its holder."""
     addresses_in_use = [
-        (component.name, address) for component in components for address in component.listens if not _is_free(address)
+        (component.name, address)
+        for component in components
+        for address in component.listens
+        if not _is_free(component.name, address.host, address.port)
     ]
     if not addresses_in_use:
         return
-    lines = [f"  {address}  needed by {name}, {_describe_holder(address)}" for name, address in addresses_in_use]
+    lines = [
+        f"  {address}  needed by {name}, {_describe_holder(address.host, address.port)}"
+        for name, address in addresses_in_use
+    ]
     advice = "Stop what listens there (another fivenines?), or choose other ports in fivenines.yaml: 'fivenines config schema'."
     raise StartupConflict("\n".join(["these addresses are taken:", *lines, advice]))
 
@@ -82,32 +89,31 @@ def check_ports(components: tuple[ComponentSpec, ...]) -> None:
 def check_new_ports(old: tuple[ComponentSpec, ...], new: tuple[ComponentSpec, ...]) -> None:
     """Run :func:`check_ports` before a reload, for the components in ``new``.
 
-    A component is skipped if it has an IPv6 address, or a port that the running components (``old``) listen on.
+    A component is skipped if it has a port that the running components (``old``) listen on.
     """
     current_ports = {address.port for component in old for address in component.listens}
     check_ports(
-        tuple(
-            component
-            for component in new
-            if all(address.port not in current_ports and ":" not in address.host for address in component.listens)
-        )
+        tuple(component for component in new if all(address.port not in current_ports for address in component.listens))
     )
 
 
-def _is_free(address: Address) -> bool:
-    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
-        # Like asyncio's servers, so that a connection in TIME_WAIT does not count as a conflict.
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind((address.host, address.port))
-        except OSError:
-            return False
+def _is_free(name: str, host: str, port: int) -> bool:
+    try:
+        try_listening(host, port)
+    except (socket.gaierror, UnicodeError) as error:
+        raise StartupConflict(
+            f"{name}: cannot listen on {host}: no such host. Write an address such as 127.0.0.1 or ::1."
+        ) from error
+    except OSError as error:
+        if error.errno != errno.EADDRINUSE:
+            raise StartupConflict(f"{name}: {error.strerror}. Choose another address in fivenines.yaml.") from error
+        return False
     return True
 
 
-def _describe_holder(address: Address) -> str:
-    """Describe the process listening at ``address``; this works on Linux, for processes that we may inspect."""
-    inode = _listening_inode(address)
+def _describe_holder(host: str, port: int) -> str:
+    """Describe the process listening at this address; this works on Linux, for processes that we may inspect."""
+    inode = _listening_inode(host, port)
     if inode is not None:
         for entry in Path("/proc").glob("[0-9]*/fd/*"):
             with contextlib.suppress(OSError):
@@ -118,13 +124,14 @@ def _describe_holder(address: Address) -> str:
     return "held by a process that cannot be seen from here"
 
 
-def _listening_inode(address: Address) -> str | None:
-    """Return the inode of the socket that listens at ``address``, according to ``/proc/net/tcp``."""
-    packed = socket.inet_aton(address.host)[::-1].hex().upper()
-    local_addresses = {f"{packed}:{address.port:04X}", f"00000000:{address.port:04X}"}
+def _listening_inode(host: str, port: int) -> str | None:
+    """Return the inode of the socket that listens at this address, according to ``/proc/net/tcp``."""
     with contextlib.suppress(OSError):
-        for line in Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]:
-            fields = line.split()
-            if fields[1] in local_addresses and fields[3] == "0A":
-                return fields[9]
+        for family, *_, address in socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM):
+            packed = "".join(f"{word:08X}" for word in memoryview(socket.inet_pton(family, str(address[0]))).cast("I"))
+            local_addresses = {f"{each}:{port:04X}" for each in (packed, "0" * len(packed))}
+            table = Path("/proc/net/tcp6" if family == socket.AF_INET6 else "/proc/net/tcp")
+            for fields in map(str.split, table.read_text(encoding="ascii").splitlines()[1:]):
+                if fields[1] in local_addresses and fields[3] == "0A":
+                    return fields[9]
     return None

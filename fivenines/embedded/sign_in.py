@@ -2,8 +2,8 @@
 
 from collections.abc import Collection, Iterator
 
-from cfa.config.destinations import is_loopback
 from fivenines.config import Config
+from fivenines_core.model.listening import is_loopback
 
 
 def missing_tokens(config: Config, sections: Collection[str]) -> Iterator[str]:

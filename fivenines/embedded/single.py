@@ -5,7 +5,6 @@ import asyncio
 from prometheus_client import disable_created_metrics
 
 from canary.live_config import LiveConfig
-from collector.config.gateway import ListenAddress
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
@@ -14,6 +13,7 @@ from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
 from fivenines.embedded.sign_in import missing_tokens
+from fivenines_core.model.listening import ListenAddress
 
 
 class _SingleComponent(ComponentTasks):

@@ -27,6 +27,7 @@ from fivenines.embedded.mitigation import Mitigations
 from fivenines.embedded.resolved import RESOLVED, save
 from fivenines.embedded.supervisor import Supervisor, http_status
 from fivenines.embedded.wiring import resolve, secrets_dir
+from fivenines_core.model.listening import listener_url
 
 Progress = Callable[[str], None]
 READY_TIMEOUT_SECONDS = 60.0
@@ -66,8 +67,8 @@ class Stack:
             }
             for name, child in self.supervisor.children.items()
         ]
-        console = f"http://{self.config.console.host}:{self.config.console.port}"
-        cfa = f"http://{self.config.cfa.host}:{self.config.cfa.port}"
+        console = listener_url(self.config.console.host, self.config.console.port)
+        cfa = listener_url(self.config.cfa.host, self.config.cfa.port)
         return {"started_at": self.started_at, "pid": os.getpid(), "console": console, "cfa": cfa, "parts": processes}
 
     async def until_ready(self, progress: Progress, timeout_seconds: float = READY_TIMEOUT_SECONDS) -> None:
@@ -102,7 +103,7 @@ class Stack:
             if child.spec.wave == 1:
                 await self.supervisor.start(name)
         progress("starting canaries and sample traffic; waiting for every cell's first answer")
-        url = f"http://{self.config.console.host}:{self.config.console.port}/api/health"
+        url = f"{listener_url(self.config.console.host, self.config.console.port)}/api/health"
         while await http_status(url) != 200:
             self._raise_if_failed()
             await asyncio.sleep(0.1)
@@ -149,7 +150,7 @@ async def running_stack(config: Config, progress: Progress) -> AsyncIterator[Sta
 
     Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts, and :class:`StackFailed`.
     """
-    console = f"http://{config.console.host}:{config.console.port}"
+    console = listener_url(config.console.host, config.console.port)
     with preflight.lock_state_dir(config.state_dir.resolve(), console):
         preflight.check_demo_folder(config)
         resolved, topology = prepare(config)

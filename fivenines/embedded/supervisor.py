@@ -21,6 +21,7 @@ import aiohttp
 
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.log_errors import last_errors
+from fivenines_core.io.http_client import http_session
 
 logger = logging.getLogger("fivenines")
 MAX_LOG_BYTES = 20 * 1024 * 1024
@@ -228,7 +229,7 @@ async def http_status(url: str) -> int | None:
     """Return the HTTP status of a GET of ``url``, or None if there is no response within a second."""
     timeout = aiohttp.ClientTimeout(total=1.0)
     try:
-        async with aiohttp.ClientSession(timeout=timeout) as session, session.get(url) as response:
+        async with http_session(timeout=timeout) as session, session.get(url) as response:
             return response.status
     except (aiohttp.ClientError, TimeoutError, OSError):
         return None

@@ -24,6 +24,7 @@ from fivenines.config import TrafficConfig
 from fivenines.embedded import secrets
 from fivenines.embedded.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency
 from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.wire.observation import Outcome
@@ -212,8 +213,8 @@ class _TrafficAdminApi:
 async def run(config: TrafficConfig) -> None:
     """Run the sample applications until cancelled."""
     timeout = aiohttp.ClientTimeout(total=ATTEMPT_SECONDS)
-    connector = aiohttp.TCPConnector(limit=256)
-    async with aiohttp.ClientSession(timeout=timeout, connector=connector) as session:
+    connector = tcp_connector(limit=256)
+    async with http_session(timeout=timeout, connector=connector) as session:
         sinks = [event_sink(table, index, config) for index, table in enumerate(config.tables)]
         applications = [
             SampleApplication(table, config, session, sink, seed)

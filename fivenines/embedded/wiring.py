@@ -23,6 +23,7 @@ from collector.config.scrape import ScrapeTarget
 from fivenines.config import Config, TrafficConfig
 from fivenines.config.regions import CSM_PORT, console_urls
 from fivenines.embedded import global_canaries
+from fivenines_core.model.listening import listener_url
 
 Section = TypeVar("Section", bound=BaseModel)
 
@@ -68,7 +69,7 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
     collector = _fill_defaults(
         config.collector, {"data_dir": state_dir / "collector", "token_file": secrets / "collector_token"}
     )
-    collector_url = f"http://{collector.host}:{collector.port}"
+    collector_url = listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
     canary = _fill_defaults(
         config.canary,
         {
@@ -88,12 +89,12 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
             "operator_token_file": secrets / "operator_token",
             "data_dir": state_dir / "cfa",
             "seldom_asked_seconds": rare_operations,
-            "console_url": f"http://{config.console.host}:{config.console.port}",
+            "console_url": listener_url(config.console.host, config.console.port),
             "destinations": (Destination(kind="log"),),
         },
     )
     console = _fill_defaults(
-        config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file}
+        config.console, {"cfa": listener_url(cfa.host, cfa.port), "cfa_token_file": cfa.read_token_file}
     )
     if console.login:
         login = _fill_defaults(console.login, {"token_file": cfa.operator_token_file})
@@ -160,7 +161,7 @@ def _traffic_config(config: Config, topology: Topology) -> TrafficConfig:
             "admin_token_file": secrets / "admin_token",
             "csm_host": collector.customers.csm_host,
             "csm_port": collector.customers.csm_port,
-            "collector": f"http://{collector.host}:{collector.port}",
+            "collector": listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file)),
             "collector_token_file": collector.token_file,
         },
     )

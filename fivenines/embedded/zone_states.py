@@ -18,6 +18,7 @@ from fivenines.config import Config
 from fivenines.embedded import secrets
 from fivenines.embedded.control import ControlError
 from fivenines.embedded.wiring import secrets_dir
+from fivenines_core.io.http_client import http_session
 
 SCRUB_SECONDS = 120.0
 METRICS_SECONDS = 0.9
@@ -58,7 +59,7 @@ class ZoneAdminClient:
     async def states(self) -> list[dict[str, Any] | None]:
         """Return ``GET /state`` of every zone, with None for a zone that does not respond."""
         timeout = aiohttp.ClientTimeout(total=3.0)
-        async with aiohttp.ClientSession(headers=self._headers, timeout=timeout) as http:
+        async with http_session(headers=self._headers, timeout=timeout) as http:
 
             async def fetch_state(url: str) -> dict[str, Any] | None:
                 try:
@@ -74,7 +75,7 @@ class ZoneAdminClient:
         """Return the metrics with these names from every router, storage node and zone that responds."""
         pages: dict[str, list[Metric]] = {}
         prefixes = ("# TYPE", *names)
-        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=METRICS_SECONDS)) as http:
+        async with http_session(timeout=aiohttp.ClientTimeout(total=METRICS_SECONDS)) as http:
 
             async def fetch_metrics(server: str, url: str) -> None:
                 with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
@@ -103,7 +104,7 @@ class ZoneAdminClient:
 
     async def _post_to_each_zone(self, path: str) -> list[dict[str, Any]]:
         timeout, results = aiohttp.ClientTimeout(total=SCRUB_SECONDS), []
-        async with aiohttp.ClientSession(headers=self._headers, timeout=timeout) as http:
+        async with http_session(headers=self._headers, timeout=timeout) as http:
             for url in self._urls:
                 try:
                     async with http.post(url + path, raise_for_status=True) as response:

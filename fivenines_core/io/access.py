@@ -5,7 +5,6 @@
 
 import base64
 import hmac
-import ipaddress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from aiohttp.typedefs import Handler
 
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.listening import is_loopback
 
 READ_METHODS = ("GET", "HEAD")
 
@@ -108,14 +108,6 @@ class AccessPolicy:
 def presented_token(request: web.Request) -> bytes:
     """Return the token that is sent for reading: as a bearer token, or as the password of Basic auth."""
     return _credentials(request, "bearer") or _password(request)
-
-
-def is_loopback(remote: str | None) -> bool:
-    """Return True if a client's address is a loopback address."""
-    try:
-        return ipaddress.ip_address(remote or "").is_loopback
-    except ValueError:
-        return False
 
 
 def _unauthorized(token: Token) -> RequestRejected:

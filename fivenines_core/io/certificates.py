@@ -14,10 +14,22 @@ class UnusableFile(OSError):
 
 def verifying_context(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSLContext:
     """Return a client context that trusts ``ca_file``, or the system's CAs if None. Raises :class:`UnusableFile`."""
-    if ca_file is None:
-        return ssl.create_default_context()
+    context = ssl.create_default_context() if ca_file is None else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if ca_file is not None:
+        load_ca_file(context, ca_file, setting)
+    verify_like_curl(context)
+    return context
+
+
+def verify_like_curl(context: ssl.SSLContext) -> None:
+    """Let a trusted intermediate CA end a chain, and accept the certificates that only Python 3.13 and later reject."""
+    context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
+
+
+def unverified_context() -> ssl.SSLContext:
+    """Return a client context that accepts any certificate, for a caller that compares a pin or sends nothing."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    load_ca_file(context, ca_file, setting)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return context
 
 

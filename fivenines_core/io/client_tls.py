@@ -3,6 +3,7 @@
 import ssl
 from functools import cache
 from pathlib import Path
+from typing import Protocol
 
 from fivenines_core.io.certificates import load_certificate, verifying_context
 from fivenines_core.io.reloading_tls import ReloadingTlsContext
@@ -24,3 +25,25 @@ def client_tls(
         return context
 
     return ReloadingTlsContext(make, ca_file, certificate_file, key_file)
+
+
+class TlsFiles(Protocol):
+    """A ``collector_tls`` section."""
+
+    @property
+    def ca_file(self) -> Path | None:
+        """The CAs that verify the server."""
+
+    @property
+    def certificate_file(self) -> Path | None:
+        """The client's certificate."""
+
+    @property
+    def key_file(self) -> Path | None:
+        """The client's private key."""
+
+
+def collector_tls(files: TlsFiles, *urls: str) -> ssl.SSLContext | None:
+    """Return the context for the collectors at ``urls``, or None if none uses TLS. Raises ``OSError`` for a bad file."""
+    is_needed = any(url.startswith("https:") for url in urls)
+    return client_tls(files.ca_file, files.certificate_file, files.key_file) if is_needed else None

@@ -12,15 +12,16 @@ import os
 import resource
 import socket
 import ssl
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import cast
+from typing import Any, cast
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from fivenines_core.io.access import READ_METHODS
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.listening import ListenAddress
 
 logger = logging.getLogger("fivenines")
 
@@ -72,16 +73,24 @@ async def listening(
         stack.push_async_callback(listener.close)
         _ALL_LISTENERS.add(listener)
         listener.sweep()
-        for server_socket in await _bind(host, port, stack):
+        found = await listener.loop.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+        for server_socket in _bind(host, port, found, stack):
             listener.loop.add_reader(server_socket, listener.accept, server_socket)
             stack.callback(listener.loop.remove_reader, server_socket)
         yield
 
 
-async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[socket.socket]:
+def try_listening(host: str, port: int) -> None:
+    """Raise ``OSError`` if :func:`listening` could not bind this address now."""
+    found = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+    with contextlib.ExitStack() as stack:
+        _bind(host, port, found, stack)
+
+
+def _bind(
+    host: str, port: int, addresses: Iterable[tuple[Any, ...]], stack: contextlib.ExitStack | contextlib.AsyncExitStack
+) -> list[socket.socket]:
     """Bind a socket to each address of ``host``, skipping those this machine lacks (::1 if IPv6 is off)."""
-    loop = asyncio.get_running_loop()
-    addresses = await loop.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
     sockets = []
     for family, *_, address in dict.fromkeys(addresses):
         try:
@@ -90,7 +99,7 @@ async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[
         except OSError as error:
             if error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT):
                 reason = os.strerror(error.errno or 0).lower()
-                raise OSError(error.errno, f"cannot listen on {host}:{port}: {reason}") from error
+                raise OSError(error.errno, f"cannot listen on {ListenAddress(host, port)}: {reason}") from error
     if not sockets:
         raise OSError(errno.EADDRNOTAVAIL, f"cannot listen on {host}: it is not an address of this machine")
     return sockets

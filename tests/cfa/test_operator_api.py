@@ -11,7 +11,7 @@ import pytest
 
 from cfa import process as server
 from cfa.api.operators import MAX_ACTIONS_PER_MINUTE
-from fivenines_core.io.access import is_loopback
+from fivenines_core.model.listening import is_loopback
 from tests.cfa.shell_world import FakeCollector, running, serving
 from tests.cfa.test_cfa_server import config_for
 

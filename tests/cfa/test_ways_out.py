@@ -11,10 +11,10 @@ from pydantic import ValidationError
 
 from cfa.config.destinations import Access, Destination, Heartbeat
 from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
-from cfa.delivery.destinations.http import proxy_of
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.webhook import WebhookDestination
 from cfa.delivery.heartbeat import HeartbeatSender as Sender
+from fivenines_core.io.http_client import proxy_of
 from tests.cfa.mail_server import certificate
 from tests.cfa.shell_world import EPOCH, serving
 from tests.cfa.test_more_destinations import CONTEXT, notification, written

@@ -9,7 +9,6 @@ import msgspec
 import pytest
 from typer.testing import CliRunner
 
-from collector.config.gateway import ListenAddress
 from fivenines.cli import app
 from fivenines.commands.location_list import fleet_lines
 from fivenines.commands.rollout import summarize, wait_for_rollout
@@ -20,6 +19,7 @@ from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.single import _SingleComponent
 from fivenines_core.model.join_token import JoinToken
+from fivenines_core.model.listening import ListenAddress
 from fivenines_core.wire.canary_report import UnusableCheck
 from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus
 from tests.collector.gateway.centre import until

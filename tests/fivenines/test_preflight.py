@@ -8,6 +8,7 @@ import pytest
 from cluster.config.topology import Address
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.preflight import StartupConflict, check_ports, lock_state_dir
+from fivenines_core.model.listening import ListenAddress
 
 
 def test_a_taken_port_is_named_with_its_part() -> None:
@@ -28,3 +29,15 @@ def test_a_second_stack_in_the_same_folder_is_told_about_the_first(tmp_path: Pat
         pass
     with lock_state_dir(tmp_path, ""):
         pass
+
+
+@pytest.mark.parametrize(("held", "wanted"), [("::1", "::1"), ("127.0.0.1", "localhost")])
+def test_ipv6_addresses_and_names_are_checked(held: str, wanted: str) -> None:
+    try:
+        taken = socket.create_server((held, 0), family=socket.AF_INET6 if ":" in held else socket.AF_INET)
+    except OSError:
+        pytest.skip("this machine has no IPv6")
+    part = ComponentSpec("console", "console", None, "", 0, (ListenAddress(wanted, taken.getsockname()[1]),))
+    with taken, pytest.raises(StartupConflict, match="needed by console, held by process"):
+        check_ports((part,))
+    check_ports((part,))

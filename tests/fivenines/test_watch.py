@@ -241,3 +241,15 @@ def test_a_password_in_a_url_is_not_printed(here):
     assert "sesame" not in done.output
     assert "sesame" in here.read_text()
     assert here.stat().st_mode & 0o777 == 0o600
+
+
+def test_a_ca_file_is_used_and_written_on_the_check(here: Path) -> None:
+    context, file = certificate(here.parent, days=300, hosts=("127.0.0.1",))
+    with site(tls=context) as shop:
+        url = f"https://127.0.0.1:{shop.port}/"
+        missing = watch(url, "--ca-file", "none.pem")
+        done = watch(url, "--ca-file", str(file))
+    assert missing.exit_code == 2
+    assert "none.pem cannot be read" in missing.output
+    assert done.exit_code == 0, done.output
+    assert [check.model_dump()["ca_file"] for check in load(here).canary.checks] == [file]

@@ -17,6 +17,7 @@ from cfa.delivery.destinations.layout import Entry, Tone
 from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_requests
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.messages.message import MAX_FIRST_LINE_CHARS
+from fivenines_core.io.requests_trust import system_trust
 
 ALERT_APIS = {"opsgenie": "OPSGENIE_API_LOOKUP", "jira": "JIRA_API_LOOKUP"}
 """The plugins that speak Opsgenie's Alert API, each with the name of its module's table of URLs by region."""
@@ -126,7 +127,8 @@ class Plugin:
         """Make a call to the plugin, and raise ``DeliveryFailed`` with the cause from its log if the result is false."""
         self._plugin.logger = log = _PluginLog()
         try:
-            is_accepted = send()
+            with system_trust():
+                is_accepted = send()
         except Exception as error:  # noqa: BLE001 -- it must not fail the other receivers, and its text may hold the URL
             raise DeliveryFailed(f"{self._plugin.service_name}: {type(error).__name__}") from None
         if not is_accepted and not (harmless_status and logged_status(log.warnings) == harmless_status):

@@ -7,18 +7,17 @@ from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
-from urllib.request import getproxies, proxy_bypass
 
 import aiohttp
 import msgspec
 
-from cfa.config.destinations import Access, checked_url, is_loopback
+from cfa.config.destinations import Access, checked_url
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import describe, refusal
 from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.http_client import http_session, proxy_of, tcp_connector
 from fivenines_core.model.masking import without_secrets
 
 CONNECT_SECONDS, RESPONSE_SECONDS = 5.0, 30.0
@@ -47,15 +46,6 @@ def read_secret(source: SecretSource) -> str:
         raise DeliveryFailed(str(error)) from None
 
 
-def proxy_of(url: str) -> str | None:
-    """Return the proxy that the environment sets for a URL (curl(1), ENVIRONMENT); never one for loopback."""
-    parts = urlsplit(url)
-    if is_loopback(parts.hostname or "") or proxy_bypass(parts.netloc):
-        return None
-    proxy = getproxies().get(parts.scheme)
-    return f"http://{proxy}" if proxy and "://" not in proxy else proxy
-
-
 class JsonPoster:
     """A client that posts JSON to one destination. It has its own connection pool, so a stuck one blocks no other."""
 
@@ -68,8 +58,8 @@ class JsonPoster:
         self._access = access
         timeout = aiohttp.ClientTimeout(total=RESPONSE_SECONDS, connect=CONNECT_SECONDS)
         files = (access.ca_file, access.certificate_file, access.key_file)
-        connector = aiohttp.TCPConnector(ssl=client_tls(*files) if any(files) else True)
-        self._session = aiohttp.ClientSession(
+        connector = tcp_connector(client_tls(*files) if any(files) else None)
+        self._session = http_session(
             timeout=timeout,
             connector=connector,
             headers={"User-Agent": "fivenines"} | ({"X-Scope-OrgID": access.tenant} if access.tenant else {}),

@@ -12,6 +12,7 @@ from typing import Any, Literal
 import aiohttp
 
 from cfa.config.mitigation import Hook
+from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
 
 Verb = Literal["do", "check", "undo"]
@@ -84,7 +85,7 @@ async def _post(hook: Hook, verb: Verb, payload: bytes) -> bool:
     connector = None if hook.socket is None else aiohttp.UnixConnector(str(hook.socket))
     try:
         async with (
-            aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout(total=None)) as session,
+            http_session(connector=connector, timeout=aiohttp.ClientTimeout(total=None)) as session,
             session.post(hook.url, data=payload, headers=headers, allow_redirects=False) as response,
         ):
             text = (await response.content.read(MAX_OUTPUT_BYTES)).decode(errors="replace")

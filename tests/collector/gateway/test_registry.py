@@ -7,10 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from pydantic import ValidationError
 
-from collector.config.gateway import GatewayConfig, ListenAddress
+from collector.config.gateway import GatewayConfig
 from collector.gateway.certificate import Certificate
 from collector.gateway.folder import CachedRegistry, GatewayFolder
 from collector.gateway.registry import Registry, name_problem
+from fivenines_core.model.listening import ListenAddress
 
 EMPTY = Registry({})
 

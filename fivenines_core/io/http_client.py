@@ -1,0 +1,52 @@
+"""Open HTTP sessions that follow the policy for outgoing connections (shell).
+
+Every session trusts what a check trusts. Only what is sent to outside receivers asks for :func:`proxy_of`: a proxy
+must not stand unasked between fivenines and what it measures, or between its own components.
+"""
+
+import os
+import ssl
+from functools import cached_property
+from typing import Any
+from urllib.parse import urlsplit
+
+import aiohttp
+
+from fivenines_core.io.certificates import verifying_context
+from fivenines_core.model.listening import is_loopback
+from fivenines_core.model.proxies import environment_proxy
+
+
+class _SystemTrust(ssl.SSLContext):
+    """Loads the system's CAs at the first handshake, because that is slow and most sessions never need them."""
+
+    @cached_property
+    def _context(self) -> ssl.SSLContext:
+        context = verifying_context(None)
+        context.set_alpn_protocols(["http/1.1"])
+        return context
+
+    def wrap_bio(self, *arguments: Any, **keywords: Any) -> ssl.SSLObject:
+        return self._context.wrap_bio(*arguments, **keywords)
+
+
+_SYSTEM_TRUST = _SystemTrust(ssl.PROTOCOL_TLS_CLIENT)
+
+
+def tcp_connector(tls: ssl.SSLContext | None = None, **options: Any) -> aiohttp.TCPConnector:
+    """Return a connection pool that verifies servers with ``tls``, by default against the system's CAs."""
+    return aiohttp.TCPConnector(ssl=tls or _SYSTEM_TRUST, **options)
+
+
+def http_session(
+    tls: ssl.SSLContext | None = None, *, connector: aiohttp.BaseConnector | None = None, **options: Any
+) -> aiohttp.ClientSession:
+    """Return a session over ``connector``, or else over a new :func:`tcp_connector` with ``tls``."""
+    return aiohttp.ClientSession(connector=connector or tcp_connector(tls), **options)
+
+
+def proxy_of(url: str) -> str | None:
+    """Return the proxy that the environment sets for a URL; never one for loopback."""
+    parts = urlsplit(url)
+    host, port = parts.hostname or "", parts.port or (443 if parts.scheme == "https" else 80)
+    return None if is_loopback(host) else environment_proxy(parts.scheme, host, port, os.environ)
