@@ -128,19 +128,31 @@ def _open_pages(path: Path) -> Iterator[Pages]:
 
 
 def _index_wal(wal: bytes, size: int) -> dict[int, int]:
-    """Return the offset of each page's newest committed version in a write-ahead log."""
+    """Return the offset of each page's newest committed version in a write-ahead log, up to its first torn frame."""
     committed: dict[int, int] = {}
     uncommitted: dict[int, int] = {}
-    step = _FRAME_HEADER_BYTES + size
+    step, checksum = _FRAME_HEADER_BYTES + size, wal[24:32]
+    byte_order = ">" if int.from_bytes(wal[:4]) & 1 else "<"
     for offset in range(_WAL_HEADER_BYTES, len(wal) - step + 1, step):
-        number, is_commit, salt = struct.unpack_from(">II8s", wal, offset)
-        if salt != wal[16:24]:
+        number, is_commit, salt, stored = struct.unpack_from(">II8s8s", wal, offset)
+        covered = wal[offset : offset + 8] + wal[offset + _FRAME_HEADER_BYTES : offset + step]
+        checksum = _wal_checksum(checksum, covered, byte_order)
+        if salt != wal[16:24] or checksum != stored:
             break
         uncommitted[number] = offset + _FRAME_HEADER_BYTES
         if is_commit:
             committed |= uncommitted
             uncommitted.clear()
     return committed
+
+
+def _wal_checksum(previous: bytes, data: bytes, byte_order: str) -> bytes:
+    """Continue the log's running checksum over ``data``, as SQLite's file format defines it."""
+    first, second = struct.unpack(">II", previous)
+    for even, odd in struct.iter_unpack(f"{byte_order}II", data):
+        first = (first + even + second) & 0xFFFFFFFF
+        second = (second + odd + first) & 0xFFFFFFFF
+    return struct.pack(">II", first, second)
 
 
 def has_damaged_rows(database: sqlite3.Connection) -> bool:
