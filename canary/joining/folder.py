@@ -14,7 +14,7 @@ from typing import IO, TypeVar
 
 import msgspec
 
-from fivenines_core.io.durable_files import make_folder, replace_durably
+from fivenines_core.io.durable_files import make_folder, replace_durably, replacing
 from fivenines_core.wire.assignment import Assignment, GatewayAddress
 from fivenines_core.wire.canary_report import UnusableCheck
 
@@ -140,9 +140,8 @@ class JoinedFolder:
 
     def save_status(self, status: Status) -> None:
         """Replace the status, without waiting for the disk."""
-        draft = self.path / "status.draft"
-        draft.write_bytes(msgspec.json.encode(status))
-        draft.replace(self.path / "status.json")
+        with replacing(self.path / "status.json", durable=False) as file:
+            file.write(msgspec.json.encode(status))
 
     def host_name(self, location: str) -> str:
         """Return this folder's name among the hosts of its location.
@@ -166,8 +165,7 @@ class JoinedFolder:
 
     @staticmethod
     def _write(file: Path, value: object) -> None:
-        file.with_suffix(".draft").touch(0o600)  # `replace_durably` keeps the mode of its draft
-        replace_durably(file, [msgspec.json.encode(value)])
+        replace_durably(file, [msgspec.json.encode(value)], 0o600)
 
 
 def _machine_id() -> str:

@@ -25,7 +25,7 @@ from typing import IO
 from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, BoundBatch, cost, summarize_dropped
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool_frames import HEAD_BYTES, Slot, SpoolRecord, frames, length_of, pack, pack_slot, read_slot
-from fivenines_core.io.durable_files import make_folder, sync_data, sync_folder
+from fivenines_core.io.durable_files import make_folder, replacing, sync_data, sync_folder
 from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
 from fivenines_core.io.troubles import TROUBLES
@@ -62,6 +62,7 @@ class DiskStore:
         self._folder = folder
         self._max_bytes = max_bytes
         self._segment_bytes = max(SEGMENT_BYTES_MIN, min(SEGMENT_BYTES_MAX, max_bytes // SEGMENTS))
+        self._is_durable = fsync
         self._sync: Callable[[int], None] = sync_data if fsync else lambda _: None
         self._sync_names: Callable[[Path], None] = sync_folder if fsync else lambda _: None
         if fsync:
@@ -316,14 +317,8 @@ class DiskStore:
     def _start_slots(self, done: list[Path]) -> None:
         """Save the queue's read position in a slot of its own, then delete the finished slots that held it."""
         if self.last_at is not None:
-            path = self._folder / "bound-nothing"
-            data = pack_slot(Slot("", self._slot_serial, self._batched_upto, self.last_at))
-            fresh = self._folder / "fresh"
-            with fresh.open("wb", buffering=0) as file:
-                _write_all(file.fileno(), data, 0)
-                self._sync(file.fileno())
-            fresh.replace(path)
-            self._sync_names(self._folder)
+            with replacing(self._folder / "bound-nothing", durable=self._is_durable) as file:
+                _write_all(file.fileno(), pack_slot(Slot("", self._slot_serial, self._batched_upto, self.last_at)), 0)
         for path in done:
             if path.name != "bound-nothing":
                 path.unlink()

@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 
 from canary.config.checks import Check
+from fivenines_core.io.durable_files import replacing
 
 logger = logging.getLogger("canary")
 
@@ -39,10 +40,9 @@ def _load(path: Path | None) -> _Record:
 
 
 def _save(record: _Record, path: Path) -> bool:
-    temporary = path.with_suffix(".tmp")
     try:
-        temporary.write_bytes(msgspec.json.encode(record))
-        temporary.replace(path)
+        with replacing(path, durable=False) as file:
+            file.write(msgspec.json.encode(record))
     except OSError as error:
         logger.warning("cannot record the checks in %s: %s", path, error)
         return False

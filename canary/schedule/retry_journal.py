@@ -11,6 +11,7 @@ from pathlib import Path
 import msgspec
 
 from canary.schedule.retry_state import RetryState
+from fivenines_core.io.durable_files import replacing
 
 SPARE_LINES = 1_000
 """The file is written anew once its outdated lines outnumber the others by this many."""
@@ -60,9 +61,8 @@ class RetryJournal:
             del self._lines[check]
         try:
             if self._appended is None or self._appended > len(self._lines) + SPARE_LINES:
-                temporary = self._path.with_suffix(".tmp")
-                temporary.write_bytes(b"".join(self._lines.values()))
-                temporary.replace(self._path)
+                with replacing(self._path, durable=False) as file:
+                    file.writelines(self._lines.values())
                 self._appended = 0
             else:
                 with self._path.open("ab") as file:

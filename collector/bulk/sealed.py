@@ -10,7 +10,6 @@ included. They spell out each series' dimensions, so that any tool can read them
 groups of 32,768. A query about one table can therefore use the row groups' statistics to skip most of the file.
 """
 
-import os
 import re
 from collections import OrderedDict
 from dataclasses import dataclass
@@ -25,7 +24,7 @@ from numpy.typing import NDArray
 from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS, SeriesDictionary, split_keys
 from collector.ledger.arrow_arrays import from_numpy, from_strings, to_numpy
-from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.io.durable_files import make_folder, replacing
 from fivenines_core.wire.column_batch import PLACES
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
@@ -85,15 +84,11 @@ class SealedIntervals:
             counts.merge(_read_counts(before.path))
         version = before.version + 1 if before else 1
         path = self._folder / f"{start}-v{version}-{through}.parquet"
-        draft = path.with_suffix(".draft")
-        pq.write_table(
-            build_arrow_table(start, version, counts, dictionary), draft, compression="zstd", row_group_size=ROW_GROUP,
-            use_dictionary=[*DIMENSIONS, "table"], write_statistics=["series"],
-        )  # fmt: skip
-        with draft.open("rb") as file:
-            os.fsync(file.fileno())
-        draft.replace(path)
-        sync_folder(self._folder)
+        with replacing(path) as file:
+            pq.write_table(
+                build_arrow_table(start, version, counts, dictionary), file, compression="zstd",
+                row_group_size=ROW_GROUP, use_dictionary=[*DIMENSIONS, "table"], write_statistics=["series"],
+            )  # fmt: skip
         sealed = SealedFile(start, version, through, path)
         self._add(sealed)
         return sealed

@@ -153,7 +153,7 @@ class CounterStore:
             replace_durably(names, checkpoint.encode_names_file(pending.snapshot))
         state = self._folder / f"state-{pending.segment:010d}.bin"
         replace_durably(state, checkpoint.encode_state_file(pending.snapshot, pending.segment))
-        for pattern, current in (("state-*.bin", state), ("names-*.bin", names)):
+        for pattern, current in (("state-*.bin", state), ("names-*.bin", names), ("*.draft", None)):
             for path in self._folder.glob(pattern):
                 if path != current:
                     path.unlink(missing_ok=True)

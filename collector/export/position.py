@@ -17,7 +17,7 @@ import msgspec
 
 from collector.export.batches import Frame
 from collector.export.totals import ChangedKeys, ExportTotals
-from fivenines_core.io.durable_files import make_folder
+from fivenines_core.io.durable_files import SQLITE_FULL_SYNC, make_folder
 
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS position (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL)",
@@ -45,7 +45,7 @@ class PositionFile:
         """Open or create the file. ``start`` is the initial cursor of a new receiver."""
         make_folder(path.parent, 0o700)
         self._database = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
-        for statement in ("PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", *_TABLES):
+        for statement in ("PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", SQLITE_FULL_SYNC, *_TABLES):
             self._database.execute(statement)
         row = self._database.execute("SELECT body FROM position").fetchone()
         self.is_new = row is None

@@ -7,7 +7,6 @@ import contextlib
 import fcntl
 import logging
 import os
-import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -16,7 +15,7 @@ import msgspec
 from collector.config.gateway import ListenAddress
 from collector.gateway.grants import Grant
 from collector.gateway.registry import Registry
-from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.io.durable_files import make_folder, replacing
 from fivenines_core.wire.assignment import GatewayAddress
 
 logger = logging.getLogger("gateway")
@@ -142,18 +141,9 @@ class CachedRegistry:
 
 def write_private(path: Path, data: bytes) -> None:
     """Atomically and durably replace ``path`` with a file that only its owner can read."""
-    descriptor, name = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
-    draft = Path(name)
-    try:
-        with os.fdopen(descriptor, "wb") as file:
-            file.write(data)
-            file.flush()
-            os.fsync(descriptor)
-        _give_to_folder_owner(draft)
-        draft.replace(path)
-    finally:
-        draft.unlink(missing_ok=True)
-    sync_folder(path.parent)
+    with replacing(path, mode=0o600) as file:
+        file.write(data)
+        _give_to_folder_owner(Path(file.name))
 
 
 def _give_to_folder_owner(path: Path) -> None:

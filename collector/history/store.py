@@ -3,8 +3,6 @@
 Writes are atomic: in a folder by rename after fsync, in a bucket because a PUT is atomic.
 """
 
-import os
-import uuid
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +11,7 @@ from pyarrow import fs
 
 from collector.history.manifest import HistoryUnavailable
 from fivenines_core.io.buckets import connect_to_bucket
-from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.io.durable_files import make_folder, replace_durably
 
 
 class HistoryStore:
@@ -29,7 +27,8 @@ class HistoryStore:
         """Write a file, durable and visible under ``path`` on return; raises :class:`HistoryUnavailable`."""
         try:
             if self.is_local:
-                _write_file(Path(self._root) / path, data)
+                make_folder(Path(self._root, path).parent)
+                replace_durably(Path(self._root, path), [data])
             else:
                 with self._fs.open_output_stream(self._full_path(path)) as stream:
                     stream.write(data)
@@ -72,21 +71,6 @@ class HistoryStore:
 
     def _full_path(self, path: str) -> str:
         return f"{self._root}/{path}"
-
-
-def _write_file(path: Path, data: bytes) -> None:
-    make_folder(path.parent)
-    temporary = path.with_name(f".{path.name}.{uuid.uuid4().hex}.part")
-    try:
-        with temporary.open("wb") as file:
-            file.write(data)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
-    except BaseException:
-        temporary.unlink(missing_ok=True)
-        raise
-    sync_folder(path.parent)
 
 
 def open_store(address: str, *, endpoint_url: str | None = None, region: str | None = None) -> HistoryStore:

@@ -4,7 +4,6 @@ The original is not touched until the copy is complete and durable, so a full di
 """
 
 import contextlib
-import os
 import shutil
 import sqlite3
 import time
@@ -14,7 +13,7 @@ from pathlib import Path
 from collector.ledger import schema
 from collector.ledger.file import LedgerError, is_damage, open_for_writing
 from collector.ledger.salvage import MAGIC, has_damaged_rows, make_consistent, salvage_tables
-from fivenines_core.io.durable_files import sync_folder
+from fivenines_core.io.durable_files import sync_file, sync_folder
 from fivenines_core.io.read_only_database import connect_read_only
 
 SPARE_BYTES = 1024 * 1024
@@ -87,7 +86,7 @@ def write_copy(path: Path, name: str, *, damaged: bool) -> Rebuilt:
             database.execute("PRAGMA journal_mode = MEMORY")  # a WAL would need the same space again
             incomplete = _copy_rows(path, database, name)
         with draft.open("rb") as file:
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
     except (sqlite3.Error, OSError) as error:
         _remove(draft)
         raise LedgerError(f"{path} cannot be {'repaired' if damaged else 'compacted'}: {error}") from error

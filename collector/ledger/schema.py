@@ -34,6 +34,7 @@ PRAGMAS: tuple[str, ...] = (
     # FULL: the WAL is fsynced at each commit, before any acknowledgement; NORMAL would lose the last commits in a power
     # failure.
     "PRAGMA synchronous = FULL",
+    "PRAGMA fullfsync = ON",  # macOS would otherwise leave commits in the drive's cache
     "PRAGMA busy_timeout = 5000",
     "PRAGMA cache_size = -16000",
     "PRAGMA journal_size_limit = 8388608",

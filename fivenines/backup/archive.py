@@ -19,6 +19,7 @@ import msgspec
 
 from fivenines.backup.manifest import FileEntry, InvalidArchive, Manifest, decode_manifest
 from fivenines.backup.scratch import require_space
+from fivenines_core.io.durable_files import sync_file
 
 MANIFEST_NAME, CHECKSUM_NAME = "fivenines-backup.json", "fivenines-backup.json.sha256"
 MANIFEST_BYTES_MAX = 128 * 2**20
@@ -54,7 +55,7 @@ class _SyncedWriter(io.RawIOBase):
 
     def sync(self) -> None:
         self._file.flush()
-        os.fsync(self._file.fileno())
+        sync_file(self._file.fileno())
         self._unsynced = 0
 
 

@@ -8,6 +8,7 @@ import msgspec
 from cfa.config import CfaConfig
 from fivenines.config import Config
 from fivenines.config.changes import monitored_scopes
+from fivenines_core.io.durable_files import replacing
 
 
 def with_removed(config: Config) -> CfaConfig:
@@ -24,7 +25,6 @@ def with_removed(config: Config) -> CfaConfig:
     removed = {name: at or time.time() for name, at in known.items() if name not in names}
     with contextlib.suppress(OSError):  # the alarm engine reports a folder that cannot be written
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        temporary_path = path.with_suffix(".new")
-        temporary_path.write_bytes(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
-        temporary_path.replace(path)
+        with replacing(path, durable=False) as file:
+            file.write(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
     return config.cfa.model_copy(update={"removed": removed | config.cfa.removed})

@@ -5,7 +5,6 @@ It is kept in the state directory, where child processes and other commands read
 
 import json
 import os
-import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +16,7 @@ from fivenines.config.origin import Purpose
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_FILES
+from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.variables import escape_variables
 from fivenines_core.model.masking import Secret, register_secrets
 
@@ -51,13 +51,8 @@ def _running(given: Config, resolved: Config) -> Running:
 
 def _write_private(path: Path, text: str) -> None:
     """Replace ``path`` with a new file of mode 0600, whatever its old mode, because settings may hold secrets."""
-    handle, temporary_path = tempfile.mkstemp(dir=path.parent, prefix=path.name)
-    try:
-        with os.fdopen(handle, "w", encoding="utf-8") as file:
-            file.write(text)
-        Path(temporary_path).replace(path)
-    finally:
-        Path(temporary_path).unlink(missing_ok=True)
+    with replacing(path, mode=0o600, durable=False) as file:
+        file.write(text.encode())
 
 
 def read_resolved(config: Config) -> Config:

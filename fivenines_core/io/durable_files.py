@@ -4,21 +4,40 @@ Per fsync(2), syncing a file makes its contents durable. Its name is durable onl
 """
 
 import contextlib
+import errno
+import fcntl
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import BinaryIO
+
+SQLITE_FULL_SYNC = "PRAGMA fullfsync = ON"
+"""Makes SQLite sync as :func:`sync_file` does."""
+
+
+def sync_file(descriptor: int) -> None:
+    """Make a file durable. On macOS, fsync(2) would leave it in the drive's cache."""
+    if (full_sync := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
+        try:
+            fcntl.fcntl(descriptor, full_sync)
+        except OSError as error:
+            if error.errno not in (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL):  # network file systems lack it
+                raise
+        else:
+            return
+    os.fsync(descriptor)
 
 
 def sync_data(descriptor: int) -> None:
-    """Make a file's contents durable. macOS has no fdatasync(2)."""
-    getattr(os, "fdatasync", os.fsync)(descriptor)
+    """Make a file's contents durable, but perhaps not its times or owner. macOS has no fdatasync(2)."""
+    getattr(os, "fdatasync", sync_file)(descriptor)
 
 
 def sync_folder(folder: Path) -> None:
     """Make new, renamed and deleted names in ``folder`` durable."""
     descriptor = os.open(folder, os.O_RDONLY)
     try:
-        os.fsync(descriptor)
+        sync_file(descriptor)
     finally:
         os.close(descriptor)
 
@@ -31,18 +50,31 @@ def make_folder(folder: Path, mode: int = 0o777) -> None:
         sync_folder(created.parent)
 
 
-def replace_durably(path: Path, parts: Sequence[bytes | memoryview]) -> None:
-    """Atomically and durably replace the file ``path`` with the concatenation of ``parts``."""
-    draft = path.with_suffix(".draft")
+@contextlib.contextmanager
+def replacing(path: Path, *, mode: int = 0o666, durable: bool = True) -> Iterator[BinaryIO]:
+    """Yield a new file, which atomically takes the place of ``path`` if the block succeeds.
+
+    Each writer has its own hidden ``*.draft``. Unless ``durable``, nothing waits for the disk.
+    """
+    draft = path.with_name(f".{path.name[:50]}.{os.urandom(6).hex()}.draft")
     try:
-        with draft.open("wb") as file:
-            for part in parts:
-                file.write(part)
-            file.flush()
-            os.fsync(file.fileno())
+        with open(draft, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
+            yield file
+            if durable:
+                file.flush()
+                sync_file(file.fileno())
         draft.replace(path)
-    except OSError:
+    except BaseException as error:
         with contextlib.suppress(OSError):
-            draft.unlink(missing_ok=True)
+            draft.unlink()
+        if isinstance(error, OSError) and error.filename == str(draft):  # the same fault should read the same
+            raise OSError(error.errno, error.strerror, str(path)) from error
         raise
-    sync_folder(path.parent)
+    if durable:
+        sync_folder(path.parent)
+
+
+def replace_durably(path: Path, parts: Sequence[bytes | memoryview], mode: int = 0o666) -> None:
+    """Atomically and durably replace the file ``path`` with the concatenation of ``parts``."""
+    with replacing(path, mode=mode) as file:
+        file.writelines(parts)

@@ -42,9 +42,11 @@ def test_an_installation_from_pypi_is_recognised(line: str, is_from_pypi: bool) 
     assert bool(FROM_PYPI.search(line)) is is_from_pypi
 
 
-def test_only_one_module_uses_fdatasync() -> None:
-    """It has a fallback for macOS."""
-    assert files_matching(re.compile("fdatasync"), *PACKAGES) == ["fivenines_core/io/durable_files.py"]
+def test_only_one_module_syncs_files() -> None:
+    """On macOS, fdatasync is missing and fsync is not enough. The bundled store has its own disk layer."""
+    owner, packages = ["fivenines_core/io/durable_files.py"], [name for name in PACKAGES if name != "cluster"]
+    assert files_matching(re.compile("fdatasync"), *PACKAGES) == owner
+    assert files_matching(re.compile(r"os\.fsync|mkstemp"), *packages) == owner
 
 
 def test_child_processes_do_not_import_from_the_current_folder() -> None:

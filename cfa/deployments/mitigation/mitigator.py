@@ -31,6 +31,7 @@ from cfa.deployments.mitigation.decision import (
 )
 from cfa.deployments.mitigation.hooks import HookFailed, Verb
 from cfa.incidents.incident import Incident
+from fivenines_core.io.durable_files import replacing
 
 logger = logging.getLogger("cfa.mitigation")
 
@@ -57,9 +58,8 @@ class Journal:
     def put(self, action: MitigationRecord) -> None:
         """Add an action, or replace the one with the same key, and write the file before returning."""
         self.taken = [*(t for t in self.taken if t.key != action.key), action][-MAX_JOURNAL_ENTRIES:]
-        temporary = self._path.with_suffix(".new")
-        temporary.write_text(json.dumps([asdict(t) for t in self.taken], indent=1), encoding="utf-8")
-        temporary.replace(self._path)
+        with replacing(self._path, durable=False) as file:
+            file.write(json.dumps([asdict(t) for t in self.taken], indent=1).encode())
 
 
 def _is_open(incident: Incident) -> bool:

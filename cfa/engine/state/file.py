@@ -13,6 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from cfa.engine.state.salvage import UNREADABLE, copy_readable_rows, is_intact
+from fivenines_core.io.durable_files import SQLITE_FULL_SYNC
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
 
@@ -184,6 +185,7 @@ def _connect_for_writing(path: Path) -> sqlite3.Connection:
     try:
         database.execute("PRAGMA journal_mode = WAL")
         database.execute("PRAGMA synchronous = NORMAL")
+        database.execute(SQLITE_FULL_SYNC)
         database.execute("PRAGMA secure_delete = FAST")  # some builds would overwrite each old snapshot with zeros
         database.execute(f"PRAGMA journal_size_limit = {MAX_WAL_BYTES}")
     except UNREADABLE:
