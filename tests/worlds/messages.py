@@ -109,10 +109,10 @@ def _slack(record: Record, requests: list[Request]) -> Iterator[Message]:
             ]
             if block["type"] == "header":
                 entries.append([block["text"]["text"].partition(" ")[2], ""])
-            elif block["type"] == "rich_text" and links:
-                entries.append([links[0]["text"], links[0]["url"]])
-            elif block["type"] == "actions":
+            elif links and blocks[0]["type"] == "header":
                 entries[-1][1] = links[0]["url"]
+            elif links:
+                entries.append([links[0]["text"], links[0]["url"]])
             elif block["type"] in ("section", "context"):
                 texts = [
                     each["text"].strip("*") for each in block.get("fields") or block.get("elements") or [block["text"]]

@@ -17,7 +17,9 @@ import logging
 import socket
 from collections.abc import Sequence
 from dataclasses import replace
+from email.headerregistry import BaseHeader, UnstructuredHeader
 from email.message import EmailMessage
+from email.policy import Policy
 from email.utils import format_datetime
 from functools import cache
 
@@ -157,6 +159,15 @@ def message_id(sender: str, key: str) -> str:
     return f"<{hashlib.sha256(key.encode()).hexdigest()[:32]}@{sender.rsplit('@', 1)[-1]}>"
 
 
+class _IdHeader(UnstructuredHeader, BaseHeader):
+    """Message ids, one on each line. Older Pythons encode a long id, which breaks threads (RFC 2047 §5)."""
+
+    def fold(self, *, policy: Policy) -> str:
+        if not self.isascii():
+            return super().fold(policy=policy)
+        return f"{self.name}:" + "".join(f" {each}{policy.linesep}" for each in self.split())
+
+
 def build_mail(
     notification: Notification, context: MessageContext, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
@@ -171,8 +182,8 @@ def build_mail(
     root_ids = [message_id(sender, f"{key}@{audience}") for key in _thread_root_keys(incident.id)]
     parent_ids = root_ids[: root_ids.index(message["Message-ID"])] if message["Message-ID"] in root_ids else root_ids
     if parent_ids:
-        message["In-Reply-To"] = parent_ids[-1]
-        message["References"] = " ".join(parent_ids)
+        message["In-Reply-To"] = _IdHeader("In-Reply-To", parent_ids[-1])
+        message["References"] = _IdHeader("References", " ".join(parent_ids))
     content = compose(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
     subject = _subject(replace(content, heading=urgency, title=notification.title or content.title), labels["region"])

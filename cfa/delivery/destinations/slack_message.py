@@ -14,7 +14,7 @@ from cfa.delivery.destinations.layout import SYMBOLS, Entry, digest_headline
 from cfa.messages.message import Fact, Link
 from fivenines_core.model.plain_text import shorten
 
-MAX_SECTION_CHARS, MAX_FIELD_CHARS, MAX_BUTTON_CHARS, MAX_URL_CHARS = 3000, 2000, 75, 3000
+MAX_SECTION_CHARS, MAX_FIELD_CHARS, MAX_URL_CHARS = 3000, 2000, 3000
 ROWS_PER_SECTION = 5
 """A section holds ten fields, and a row takes two."""
 MAX_SERVICES, MAX_FACTS, MAX_DIGEST_ENTRIES = 100, 25, 20
@@ -24,17 +24,17 @@ Block = dict[str, Any]
 
 
 def build_message(entry: Entry) -> dict[str, Any]:
-    """Build the message of one notification: header, lead, services, facts and buttons."""
+    """Build the message of one notification: header, lead, services, facts and links."""
     message = entry.message
     omitted = len(message.services) - MAX_SERVICES
     services = [*message.services[:MAX_SERVICES], *([("…", f"+{omitted}")] if omitted > 0 else [])]
-    buttons = [_button(link) for link in (message.link, message.runbook) if link and len(link.url) <= MAX_URL_CHARS]
+    links = [link for link in (message.link, message.runbook) if link and len(link.url) <= MAX_URL_CHARS]
     blocks = [
         _header(entry),
         *([{"type": "section", "text": _plain(message.lead, MAX_SECTION_CHARS)}] if message.lead else []),
         *_table(services),
         *_facts(message.facts[:MAX_FACTS]),
-        *([{"type": "actions", "elements": buttons}] if buttons else []),
+        *([_links(links)] if links else []),
     ]
     return _payload(message.first_line, blocks)
 
@@ -96,5 +96,10 @@ def _quote(fact: Fact) -> Block:
     return {"type": "rich_text", "elements": elements}
 
 
-def _button(link: Link) -> Block:
-    return {"type": "button", "text": _plain(link.label, MAX_BUTTON_CHARS), "url": link.url}
+def _links(links: Sequence[Link]) -> Block:
+    """Return a line of links. Beside a button, Slack would show a warning, because no server responds to the click."""
+    line: list[Block] = []
+    for link in links:
+        line += [{"type": "text", "text": "  ·  "}] if line else []
+        line.append({"type": "link", "url": link.url, "text": link.label, "style": {"bold": True}})
+    return {"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": line}]}

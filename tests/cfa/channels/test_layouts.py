@@ -7,6 +7,7 @@ from email import message_from_bytes, policy
 
 import pytest
 from aiohttp import web
+from aiosmtplib.email import flatten_message
 
 from cfa.delivery.destinations.alert import webhook_body
 from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
@@ -121,13 +122,21 @@ async def test_the_link_is_on_the_first_screen_of_a_phone(monkeypatch):
             assert await tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
-def test_slack_has_the_headline_once_and_a_button_for_each_link():
+def test_long_message_ids_are_sent_unencoded():
+    page, *_, end, context = outage()
+    envelope = ("fivenines@ip-172-31-100-200.ap-southeast-2.compute.internal", *ENVELOPE[1:])
+    first, last = (message_from_bytes(flatten_message(build_mail(each, context, *envelope))) for each in (page, end))
+    assert first["Message-ID"].strip() == last["In-Reply-To"] == last["References"].split()[1]
+    assert re.fullmatch(r"<\w+@[\w.-]+>", last["In-Reply-To"])
+
+
+def test_slack_has_the_headline_once_and_each_link():
     page, *_, context = outage(services=10)
     message, body = compose(page, context), slack_message(page, context)
     texts = [element["text"] for element in elements(body["blocks"], "plain_text", "mrkdwn", "text")]
     assert [message.first_line in text for text in texts] == [True] + [False] * (len(texts) - 1)
     assert all(row.text in texts for row in message.services)
-    assert [button["url"] for button in elements(body, "button")] == [message.link.url, RUNBOOK]
+    assert [link["url"] for link in elements(body, "link")] == [message.link.url, RUNBOOK]
 
 
 def test_markup_reaches_only_elements_that_slack_does_not_parse(monkeypatch):
