@@ -1,6 +1,6 @@
 """Receive the pings of jobs at ``/ping/TOKEN`` and forward them to the alarm engine (shell).
 
-The URLs and responses are those of Healthchecks, so its clients work unchanged. The token is the only credential, and
+The URLs and responses are those of Healthchecks, except for those with a slug. The token is the only credential, and
 no response or log line repeats it.
 """
 
@@ -24,7 +24,7 @@ from fivenines_core.wire.ping import (
     PingRequest,
 )
 
-METHODS = ("GET", "HEAD", "POST")
+METHODS = ("GET", "HEAD", "POST", "PUT")
 BODY_SECONDS = 5.0
 """A slower body is cut off, and the ping still counts."""
 RETRY_SECONDS = 0.2

@@ -131,7 +131,7 @@ async def test_every_url_and_method_works_without_a_login(site):
     steps = [("", "healthy"), ("/start", "running"), ("/log", "running"), ("/0", "healthy"), ("/fail", "failing")]
     steps += [("/", "healthy"), ("/255", "failing")]
     async with site.engine():
-        for method in ("GET", "HEAD", "POST"):
+        for method in ("GET", "HEAD", "POST", "PUT"):
             for suffix, state in steps:
                 assert await site.ping(suffix, method) == (200, "" if method == "HEAD" else "OK")
                 assert site.job().state == state
