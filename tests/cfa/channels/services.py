@@ -39,7 +39,8 @@ class Services:
         app.router.add_post("/discord.com/api/webhooks/{id}/{token}", self._discord)
         app.router.add_post("/api.telegram.org/{bot}/sendMessage", self._telegram)
         app.router.add_post("/ntfy.sh/", self._ntfy)
-        app.router.add_post("/{host}/workflows/{id}/triggers/manual/paths/invoke", self._teams)
+        flows = "/{host}/powerautomate/automations/direct/workflows"
+        app.router.add_post(flows + "/{id}/triggers/manual/paths/invoke", self._teams)
         for api in ("/api.opsgenie.com", "/api.eu.opsgenie.com", "/api.atlassian.com/jsm/ops/integration"):
             app.router.add_post(f"{api}/v2/alerts", self._create_alert)
             app.router.add_post(f"{api}/v2/alerts/{{identifier}}/{{action}}", self._change_alert)
