@@ -30,7 +30,9 @@ spec:
     spec:
       nodeSelector: {topology.kubernetes.io/zone: eu-west-1a}   # change
       terminationGracePeriodSeconds: 30
-      securityContext: {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault},
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
@@ -75,7 +77,9 @@ spec:
     spec:
       nodeSelector: {topology.kubernetes.io/zone: eu-west-1b}   # change
       terminationGracePeriodSeconds: 30
-      securityContext: {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault},
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
@@ -120,7 +124,9 @@ spec:
     spec:
       nodeSelector: {topology.kubernetes.io/zone: eu-west-1c}   # change
       terminationGracePeriodSeconds: 30
-      securityContext: {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault},
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag

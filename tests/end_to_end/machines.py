@@ -32,6 +32,7 @@ as_user() {
     echo "$as"
 }
 runuser() { $(as_user $2 $(id -g $2)) "${@:4}"; }
+systemd-run() { runuser -u ${2#--uid=} -- env $(cat ${4#EnvironmentFile=-} 2> /dev/null || true) "${@:5}"; }
 START_AND_WAIT_FOR_READY='
 import os, socket, subprocess, sys
 with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, open(sys.argv[1] + ".log", "a") as log:

@@ -31,6 +31,7 @@ def test_the_unit_starts_reloads_restores_and_upgrades(tmp_path: Path) -> None:
         silence = "runuser -u fivenines -- fivenines silence {} --config /etc/fivenines/fivenines.yaml\n"
         monitor.run(silence.format("add --scope service=shop --for 1h --comment saved") + backup)
         monitor.run(silence.format("add --scope service=shop --for 2h --comment later") + restore)
+        monitor.run("cd /etc/fivenines; echo BEAT=alive > fivenines.env; sed -i 's,/alive,/${BEAT},' fivenines.yaml")
         monitor.run("cd /opt/fivenines\n" + blocks(PAGE, "Upgrade")[0])
         silences = monitor.run(silence.format("list --json"))
         assert "saved" in silences

@@ -25,7 +25,8 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines
@@ -66,7 +67,8 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines
@@ -107,7 +109,8 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines
