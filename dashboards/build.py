@@ -5,6 +5,7 @@ from pathlib import Path
 
 from dashboards.boards import alarms, fleet, region_now, service, services, store, vantages
 from dashboards.boards.board import Json
+from dashboards.prometheus import PROMETHEUS_URL
 
 BOARDS: dict[str, Json] = {
     module.BOARD["uid"].removeprefix("fivenines-"): module.BOARD
@@ -21,16 +22,21 @@ def to_text(board: Json) -> str:
 
 
 def build(out_dir: Path = GENERATED) -> list[Path]:
-    """Write each dashboard as ``NAME.json``, and return the paths written. Raises ``OSError``.
-
-    Provisioning files are written only if they are missing, because users edit them.
-    """
+    """Write each dashboard as ``NAME.json``, and return the paths written. Raises ``OSError``."""
     files = {out_dir / f"{name}.json": to_text(board) for name, board in BOARDS.items()}
-    if out_dir.resolve() != GENERATED.resolve():
-        for source in sorted(PROVISIONING.iterdir()):
-            if not (copy := out_dir / "provisioning" / source.name).exists():
-                files[copy] = source.read_text(encoding="utf-8")
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
     return list(files)
+
+
+def provisioning_files(boards: Path, prometheus_url: str) -> dict[str, str]:
+    """Return the files for Grafana and Alertmanager by name, for dashboards in the folder ``boards``."""
+    files = {source.name: source.read_text(encoding="utf-8") for source in sorted(PROVISIONING.iterdir())}
+    for name, default, value in (
+        ("dashboards.yaml", "/var/lib/grafana/dashboards/fivenines", str(boards.resolve())),
+        ("datasources.yaml", PROMETHEUS_URL, prometheus_url),
+    ):
+        if value != default:
+            files[name] = files[name].replace(default, json.dumps(value, ensure_ascii=False))
+    return files

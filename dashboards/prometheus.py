@@ -1,16 +1,14 @@
 """Generate a Prometheus configuration that scrapes every component and adds the labels the dashboards use (pure)."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 import yaml
 
+PROMETHEUS_URL = "http://127.0.0.1:9090"
 SCRAPE_INTERVAL = "5s"
 TOKEN_FILE = "fivenines_token"  # noqa: S105 (a file beside prometheus.yml)
-HEADER = (
-    "# Scrapes every part of one region. The collector shows its results only to a reader with a token:\n"
-    "# put collector.read_token_file (of `fivenines up`: .fivenines/secrets/collector_token) where credentials_file says.\n"
-)
+HEADER = "# Use this file as it is, or copy its jobs into your own. Each credentials_file belongs beside it.\n"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,41 +21,27 @@ class ScrapeTarget:
     zone: str = ""
 
 
-def default_targets() -> tuple[ScrapeTarget, ...]:
-    """Return the default addresses of all components, with three zones of two routers and three storage nodes."""
-    targets = []
-    for i in range(1, 4):
-        zone = f"az{i}"
-        routers = [("router", f"127.0.{i}.{j}:8000", f"{zone}-router-{j}") for j in (1, 2)]
-        nodes = [("node", f"127.0.{i}.{10 + j}:9100", f"{zone}-node-{j}") for j in (1, 2, 3)]
-        canary = [("canary", f"127.0.0.1:{8090 + i}", f"{zone}-canary-1")]
-        targets += [
-            ScrapeTarget(job=job, address=address, component=name, zone=zone)
-            for job, address, name in [*routers, *nodes, *canary]
-        ]
-    regional = (("collector", 8081), ("cfa", 8082), ("console", 8080))
-    targets += [ScrapeTarget(job=job, address=f"127.0.0.1:{port}", component=job) for job, port in regional]
-    return tuple(targets)
-
-
 def prometheus_config(
     targets: Iterable[ScrapeTarget],
+    access: Mapping[str, Mapping[str, object]],
     *,
     region: str = "local",
     scrape_interval: str = SCRAPE_INTERVAL,
-    token_file: str = TOKEN_FILE,
 ) -> str:
-    """Return the text of ``prometheus.yml``. A page's own labels override those added here (``honor_labels``)."""
+    """Return the text of ``prometheus.yml``. A page's own labels override those added here (``honor_labels``).
+
+    ``access`` has the token and TLS settings by job. Nothing is global, so that a job works when copied elsewhere.
+    """
     jobs: dict[str, list[ScrapeTarget]] = {}
     for target in targets:
         jobs.setdefault(target.job, []).append(target)
     config = {
-        "global": {"scrape_interval": scrape_interval, "scrape_timeout": scrape_interval},
         "scrape_configs": [
             {
                 "job_name": job,
                 "honor_labels": True,
-                **({"authorization": {"credentials_file": token_file}} if job == "collector" else {}),
+                "scrape_interval": scrape_interval,
+                **access.get(job, {}),
                 "static_configs": [_static_config(target, region) for target in members],
             }
             for job, members in jobs.items()

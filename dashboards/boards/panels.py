@@ -22,6 +22,8 @@ SOURCE = style.DataSourceRef(type_val="prometheus", uid="${datasource}")
 GRAY = "#808590"
 BRIDGED_GAP_MS = 90_000
 """Lines bridge shorter gaps. Otherwise a check that runs once a minute would be drawn as scattered dashes."""
+RATE_STEP = "30s"
+"""Grafana makes ``$__rate_interval`` at least four such steps, so it holds two samples at one scrape a minute."""
 _SERIES_COLORS = {
     "blue": "success|accepted|canaries|availability|p50|5m|store|resolve|entries",
     "red": "server_fault|page|failed",
@@ -66,7 +68,10 @@ class Scale:
         """Build a Prometheus query. Percentages are rounded so that they never look better than they are."""
         if self.unit == "percentunit":
             expression = q.rounded(expression, self.decimals or 0, up=self.round_up)
-        return prometheus.Dataquery().datasource(SOURCE).editor_mode(QueryEditorMode.CODE).ref_id(name).expr(expression)
+        query = (
+            prometheus.Dataquery().datasource(SOURCE).editor_mode(QueryEditorMode.CODE).ref_id(name).expr(expression)
+        )
+        return query.interval(RATE_STEP) if "$__rate_interval" in expression else query
 
 
 COUNT = Scale("none", 0)

@@ -5,7 +5,8 @@ from typing import Annotated
 
 import typer
 
-from fivenines.commands.options import FINDING, ConfigOption, fail, load_config_or_exit
+from dashboards.prometheus import PROMETHEUS_URL
+from fivenines.commands.options import FINDING, ConfigOption, fail, load_config_or_exit, load_effective_config
 from fivenines.config.origin import Purpose
 
 app = typer.Typer(
@@ -14,17 +15,30 @@ app = typer.Typer(
 
 
 @app.command()
-def build(out: Annotated[Path, typer.Option("--out", help="Output folder.")] = Path("dashboards/generated")) -> None:
+def build(
+    out: Annotated[Path, typer.Option("--out", help="Output folder.")] = Path("dashboards/generated"),
+    config: ConfigOption = None,
+    prometheus: Annotated[
+        str, typer.Option("--prometheus", metavar="URL", help="Where Grafana finds Prometheus.")
+    ] = PROMETHEUS_URL,
+) -> None:
     """Write the Grafana dashboards as JSON files.
 
-    Also writes provisioning/, with configuration files for Grafana, Prometheus and Alertmanager.
+    Also writes provisioning/, with this installation's files and tokens for Grafana, Prometheus and Alertmanager.
 
     Example: fivenines dashboards build --out /var/lib/grafana/dashboards/fivenines
     """
+    from dashboards.build import GENERATED  # noqa: PLC0415
     from dashboards.build import build as build_boards  # noqa: PLC0415
+    from fivenines.commands.provisioning import write_provisioning  # noqa: PLC0415
 
+    if not prometheus.startswith(("http://", "https://")) or "@" in prometheus:
+        fail(f"--prometheus: write an address without a login, such as {PROMETHEUS_URL}")
+    out = out.expanduser()
     try:
-        paths = build_boards(out.expanduser())
+        paths = build_boards(out)
+        if out.resolve() != GENERATED.resolve():
+            paths += write_provisioning(load_effective_config(config), out, prometheus)
     except OSError as error:
         fail(f"fivenines dashboards build: {out} cannot be written ({error.strerror}): name another folder with --out")
     for path in paths:

@@ -9,12 +9,9 @@ from typing import Any
 import pytest
 import yaml
 
-from cluster.config import ClusterConfig
-from cluster.config.topology import build as topology
 from dashboards.build import BOARDS, GENERATED, build
 from dashboards.check import check
 from dashboards.lint import lint, lint_expression
-from dashboards.prometheus import default_targets, prometheus_config
 
 ROOT = Path(__file__).resolve().parents[2]
 BOARD = BOARDS["region-now"]
@@ -29,14 +26,9 @@ def test_links_and_annotation_switches_are_not_hidden_in_a_menu() -> None:
     assert [name for name, board in BOARDS.items() if "inControlsMenu" in json.dumps(board)] == []
 
 
-def test_a_build_writes_boards_and_provisioning_and_keeps_the_users_edits(tmp_path: Path) -> None:
-    """The seven boards are those that are checked in; a second build leaves an edited data source alone."""
+def test_a_build_writes_the_boards_that_are_checked_in(tmp_path: Path) -> None:
     written = {path.name: path.read_bytes() for path in build(tmp_path) if path.suffix == ".json"}
     assert written == {path.name: path.read_bytes() for path in GENERATED.glob("*.json")}
-    source = tmp_path / "provisioning/datasources.yaml"
-    source.write_text(source.read_text().replace("127.0.0.1", "prometheus.example"))
-    assert len(build(tmp_path)) == 7
-    assert "prometheus.example" in source.read_text()
 
 
 def test_a_stale_file_is_found(tmp_path: Path) -> None:
@@ -100,14 +92,10 @@ def test_the_judgements_metrics_are_documented() -> None:
     assert named - documented == set()
 
 
-def test_the_checked_in_scrape_configuration_is_current() -> None:
-    """It names every router and node of the default topology, once."""
-    path = ROOT / "dashboards/provisioning/prometheus.yml"
-    assert path.read_text() == prometheus_config(default_targets())
-    region = topology(ClusterConfig(), single=False)
-    real = {r.metrics_url for r in region.routers} | {n.metrics_url for n in region.nodes}
-    ours = {f"http://{t.address}/metrics" for t in default_targets() if t.job in ("router", "node")}
-    assert ours == real
+def test_every_rate_has_two_samples_at_one_scrape_a_minute() -> None:
+    """Grafana's ``$__rate_interval`` is at least four times the query's own interval."""
+    queries = [query for board in BOARDS.values() for panel in board["panels"] for query in panel.get("targets", [])]
+    assert min(4 * int(query["interval"].removesuffix("s")) for query in queries if "rate(" in query["expr"]) >= 120
 
 
 @pytest.mark.parametrize("name", ["dashboards.yaml", "datasources.yaml"])

@@ -14,7 +14,7 @@ import pytest
 
 from dashboards.boards import queries as q
 from dashboards.build import BOARDS
-from dashboards.prometheus import ScrapeTarget, default_targets, prometheus_config
+from dashboards.prometheus import ScrapeTarget, prometheus_config
 from tests.dashboards.board_reader import Reader
 from tests.dashboards.peers import prometheus
 from tests.end_to_end.conftest import FIVENINES
@@ -52,14 +52,52 @@ async def until(url: str, read: Callable[[Reader], object], wanted: object, serv
     assert found == wanted, str(found)
 
 
+def generated_prometheus(running: Any, folder: Path) -> contextlib.AbstractAsyncContextManager[str]:
+    """A Prometheus with the files of ``dashboards build``, unedited."""
+    built = running.command("dashboards", "build", "--out", str(folder))
+    assert (built.returncode, built.stderr) == (0, "")
+    return prometheus((folder / "provisioning/prometheus.yml").read_text(), folder / "provisioning")
+
+
+@pytest.mark.slow
+async def test_the_generated_files_fill_every_panel_that_applies_to_three_services(up: Any, tmp_path: Path) -> None:
+    def empty_panels(now: Reader) -> set[str]:
+        """Without the store, deployments, and the figures of customers and servers: none is configured."""
+        of_canaries = (
+            "Canaries",
+            "Availability",
+            "Latency, p99",
+            "Requests",
+            "By table or route",
+            "By the observer's zone",
+        )
+        empty = {
+            name for name in now.without_data(now.at) if not re.search("^(store|three-vantages):|Deployments", name)
+        }
+        return empty | {title for title in of_canaries if not now.shown("three-vantages", title)}
+
+    with site() as healthy, site() as shop, site() as hook:
+        config = {
+            "services": {"shop": [healthy.url(), shop.url("/cart")], "blog": healthy.url(), "api": healthy.url()},
+            "defaults": {"every": "500ms", "within": "5s"},
+            "notify": [{"webhook": hook.url()}],
+            "collector": {"port": free_port()},
+            "cfa": {"port": free_port()},
+            "console": {"port": free_port(), "private": True},
+            "canary": {"admin_ports": {"local": free_port()}},
+        }
+        (tmp_path / "fivenines.yaml").write_text(json.dumps(config))
+        async with generated_prometheus(up(tmp_path), tmp_path / "boards") as url:
+            shop.status = 500
+            await until(url, lambda now: now.values("up"), [1, 1, 1])
+            await until(url, empty_panels, {ACROSS_REGIONS, "service: Burn rate"}, "shop")  # both are for stores
+
+
 @pytest.mark.proof
 async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_path: Path) -> None:
     """Each panel, annotation and variable has data, and the boards show the fault."""
-    token = str(stack.folder / ".fivenines/secrets/collector_token")
-    async with prometheus(
-        prometheus_config(default_targets(), scrape_interval="3s", token_file=token), tmp_path
-    ) as url:
-        await until(url, lambda now: now.values("sum(up)"), [len(default_targets())])
+    async with generated_prometheus(stack, tmp_path) as url:
+        await until(url, lambda now: now.values("sum(up)"), [21])
         began = time.time()
         fault = stack.command(
             "fault", "add", "version", "router=az3-router-1", "version=9.9.9", "probability=0.5", "--for", "8m"
@@ -107,7 +145,7 @@ async def test_nothing_is_green_while_the_engine_hears_no_canary(tmp_path: Path)
         (tmp_path / "fivenines.yaml").write_text(json.dumps(config))
         run("collector", "run")
         run("cfa", "run")
-        async with prometheus(prometheus_config(targets, scrape_interval="1s"), tmp_path) as url:
+        async with prometheus(prometheus_config(targets, {}, scrape_interval="1s"), tmp_path) as url:
             await until(url, verdicts, ([q.UNKNOWN], set()), "shop")
             canary = run("canary", "run", "--zone", "local")
             await until(url, lambda now: {"service: State", "0 pages", "100 %"} <= verdicts(now)[1], True, "shop")

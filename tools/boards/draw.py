@@ -86,8 +86,8 @@ async def record(folder: Path) -> tuple[Json, float]:
         (folder / "fivenines.yaml").write_text(json.dumps(config))
         stack = start(folder)
         try:
-            token = ".fivenines/secrets/collector_token"  # noqa: S105
-            async with prometheus(prometheus_config(targets, scrape_interval="2s", token_file=token), folder) as url:
+            access = {"collector": {"authorization": {"credentials_file": ".fivenines/secrets/collector_token"}}}
+            async with prometheus(prometheus_config(targets, access, scrape_interval="2s"), folder) as url:
                 for after, server, status in ((35, search, 500), (0.25, search, 200), (50, orders, 500)):
                     await asyncio.sleep(after)
                     server.status = status
