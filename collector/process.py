@@ -32,6 +32,7 @@ from collector.queries.ledger import LedgerReader
 from collector.scrape.scraper import Scraper
 from collector.scrape.server_outcomes import ServerOutcomeJoiner
 from fivenines_core.io import disk_watch
+from fivenines_core.io.http_client import http_session
 from fivenines_core.model.renames import Renames
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ class Ports:
     """
 
     clock: Callable[[], float] = time.time
-    session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession
+    session: Callable[..., aiohttp.ClientSession] = http_session
     listen: Callable[[Collector], AbstractAsyncContextManager[None]] = _listen_http
     watch_disk: Callable[[Path, str], Coroutine[Any, Any, None]] = disk_watch.watch_disk
 

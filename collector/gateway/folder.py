@@ -12,10 +12,10 @@ from pathlib import Path
 
 import msgspec
 
-from collector.config.gateway import ListenAddress
 from collector.gateway.grants import Grant
 from collector.gateway.registry import Registry
 from fivenines_core.io.durable_files import make_folder, replacing
+from fivenines_core.model.listening import ListenAddress
 from fivenines_core.wire.assignment import GatewayAddress
 
 logger = logging.getLogger("gateway")

@@ -18,6 +18,7 @@ from fivenines.config.variable_needs import COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.variables import escape_variables
+from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
 
 RESOLVED, GIVEN, VARIABLES = "resolved.json", "given.json", "variables.json"
@@ -45,7 +46,7 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
 def _running(given: Config, resolved: Config) -> Running:
     cfa = resolved.cfa
     token_files = [str(file.absolute()) for file in (cfa.read_token_file, cfa.operator_token_file) if file]
-    file, url = Path(given.origin.tree.file or DEFAULT_FILES[0]).absolute(), f"http://{cfa.host}:{cfa.port}"
+    file, url = Path(given.origin.tree.file or DEFAULT_FILES[0]).absolute(), listener_url(cfa.host, cfa.port)
     return Running(os.getpid(), str(file), url, token_files, str(resolved.state_dir.absolute()), not given.services)
 
 
