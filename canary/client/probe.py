@@ -106,13 +106,15 @@ class Probe:
         endpoint = _endpoint(check.name, check.host_and_port, tuple(check.addresses))
         addresses = await self.tools.dialer.resolve(endpoint, check, self.trace)
         host, port = choose_address(addresses, self.turn, self.address)
-        self.trace.address = format_address(host, port)
+        self.trace.address, self.trace.phase = format_address(host, port), Phase.WAIT
         return host, port
 
     async def open_socket(self, check: AddressedCheck) -> socket.socket:
         """Connect to one of the check's addresses, through its proxy if it has one. The caller closes the socket."""
         host, port = await self.choose_address(check)
-        return await self.tools.dialer.open_socket(host, port, proxy_of(check), self.trace)
+        sock = await self.tools.dialer.open_socket(host, port, proxy_of(check), self.trace)
+        self.trace.phase = Phase.WAIT
+        return sock
 
     @contextlib.asynccontextmanager
     async def connected(self, check: AddressedCheck) -> AsyncIterator[socket.socket]:

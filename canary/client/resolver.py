@@ -210,7 +210,7 @@ class Resolver(asyncio.DatagramProtocol):
         self.error_received(exc or ConnectionAbortedError("closed"))
 
 
-_GAI_REASONS = {socket.EAI_NONAME: "dns_nxdomain", socket.EAI_AGAIN: "dns_servfail"}
+_GAI_REASONS = {socket.EAI_NONAME: "dns_nxdomain", socket.EAI_NODATA: "dns_empty", socket.EAI_AGAIN: "dns_servfail"}
 
 
 async def machine_addresses(name: str) -> tuple[str, ...]:

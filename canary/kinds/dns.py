@@ -118,6 +118,7 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
     async def run(self, probe: Probe) -> None:
         """Send the query and compare the response."""
         trace, server = probe.trace, self.server or probe.tools.resolver.for_name(self.query).server
+        trace.phase = Phase.DNS
         host, port = host_and_port(server or _system_name_server(), DNS_PORT)
         ip = host if is_address(host) else await self._resolve_server(probe, host, port)
         trace.address = format_address(ip, port)

@@ -13,7 +13,7 @@ from canary.client.probe import Probe
 from canary.client.trace import AttemptFailed, Trace
 from canary.config.checks import AddressedCheck
 from canary.config.names import HostName, host_and_port
-from canary.kinds.kind import MAX_NAME_CHARS, SimpleKind
+from canary.kinds.kind import MAX_NAME_CHARS, NotPermitted, SimpleKind
 from canary.protocols.echo import TOKEN_BYTES, Echo, EchoOptions, open_socket
 from fivenines_core.wire.observation import Phase
 
@@ -65,9 +65,9 @@ class IcmpCheck(AddressedCheck, SimpleKind):
         try:
             open_socket(socket.AF_INET).close()
         except PermissionError:
-            raise ValueError(
+            raise NotPermitted(
                 f'this user may not ping; allow it with `sudo sysctl -w net.ipv4.ping_group_range="0 {_max_group()}"` '
-                "and the same line in /etc/sysctl.d/, or in a container with `--sysctl`"
+                "and the same line in /etc/sysctl.d/, in Docker with `--sysctl`, or in a pod's securityContext.sysctls"
             ) from None
 
     async def attempt(self, probe: Probe) -> Trace:

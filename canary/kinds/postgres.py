@@ -23,6 +23,7 @@ _URL_PARAMETERS = {
     "sslrootcert": "ca_file",
     "sslcert": "certificate_file",
     "sslkey": "key_file",
+    "channel_binding": "channel_binding",
 }
 _IGNORED_PARAMETERS = ("application_name", "connect_timeout")
 
@@ -82,6 +83,8 @@ class PostgresCheck(DatabaseCheck):
                 settings[_URL_PARAMETERS[name]] = unquote(value)
             elif name not in _IGNORED_PARAMETERS:
                 raise ValueError(f"the URL may have only these parameters: {', '.join(_URL_PARAMETERS)}")
+        if settings.pop("channel_binding", "prefer") not in ("disable", "prefer"):
+            settings["sslmode"] = "verify-full"  # asyncpg cannot bind, so the certificate must identify the server
         settings |= written
         if "ca_file" in settings:  # whoever names a CA expects it to be used; libpq does so for require too
             mode = settings.setdefault("sslmode", "verify-full")
@@ -106,8 +109,10 @@ class PostgresCheck(DatabaseCheck):
 
         login = Login(self.username or "postgres", self.current_password(), self.database)
         async with open_session(Route(probe, self, self._tls_settings, self.sslmode), login) as session:
-            if self.query or not self.write:
-                result = await session.read(self.query or "SELECT 1", probe.deadline - monotonic())
+            if self.query:
+                result = await session.read(self.query, probe.deadline - monotonic())
                 await self.verify_result(result, probe)
+            elif not self.write:
+                await session.ping()
             if self.write and not await session.write_and_read(self.table, self.new_value(probe)):
                 raise AttemptFailed("write_not_read_back", f"the new row is not in {self.table}")

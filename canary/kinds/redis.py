@@ -2,6 +2,7 @@
 
 import shlex
 from typing import Annotated, Any, Literal, Self
+from urllib.parse import parse_qsl
 
 from pydantic import BeforeValidator, Field, model_validator
 
@@ -17,6 +18,7 @@ _READING_COMMANDS = frozenset(
     "SISMEMBER STRLEN TIME TTL TYPE XINFO XLEN XPENDING ZCARD ZCOUNT ZRANGE ZSCORE".split()
 )
 """Any other command is assumed to write, and so is retried sparingly."""
+_VERIFIES = {"none": False, "optional": True, "required": True}
 
 
 def _split_command(value: object) -> object:
@@ -63,12 +65,17 @@ class RedisCheck(DatabaseCheck):
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
         """Take the host, login, database and TLS from the URL."""
         url = cls.split_url(written.pop("url"))
-        number = url.path.strip("/") or "0"
-        if url.query or not number.isdecimal():
-            raise ValueError("write redis://[USER:PASSWORD@]HOST[:PORT][/NUMBER], or rediss:// for TLS")
+        settings, parameters = cls.url_settings(url), dict(parse_qsl(url.query, keep_blank_values=True))
+        number = parameters.pop("db", url.path.strip("/") or "0")
+        if not number.isdecimal():
+            raise ValueError("the database is a number; write redis://HOST/NUMBER, or rediss:// for TLS")
+        for name, value in parameters.items():
+            settings["verify"] = _VERIFIES.get(value.lower().removeprefix("cert_"))
+            if name != "ssl_cert_reqs" or settings["verify"] is None:
+                raise ValueError("the URL may have only these parameters: db, and ssl_cert_reqs as none or required")
         if "query" in written:
             raise ValueError("what is sent to Redis is called command, as in {command: LLEN jobs}")
-        return cls.url_settings(url) | {"db": int(number), "tls": url.scheme == "rediss"} | written
+        return settings | {"db": int(number), "tls": url.scheme == "rediss"} | written
 
     def prepare(self) -> None:
         """Import the driver, and load the files for the login, TLS and the proxy."""

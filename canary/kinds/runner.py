@@ -1,6 +1,7 @@
 """Run the checks of one canary host, whatever their kind (shell)."""
 
 import asyncio
+import contextlib
 from collections.abc import Callable, Iterable
 from typing import cast
 
@@ -12,7 +13,7 @@ from canary.client.tls import HTTP_ALPN, ssl_context
 from canary.client.trace import Trace
 from canary.config.checks import Check
 from canary.kinds.http import HttpCheck
-from canary.kinds.kind import Kind
+from canary.kinds.kind import Kind, NotPermitted
 from canary.kinds.python import PythonCheck
 from canary.reporting.probe_errors import log_probe_error
 from canary.schedule.plan import Host
@@ -39,7 +40,8 @@ class CheckRunner:
         self._loaded: dict[str, object] = {}
         for check in kinds:
             try:
-                check.prepare()
+                with contextlib.suppress(NotPermitted):
+                    check.prepare()
                 self._loaded[check.name] = _loaded_from_files(check)
             except ValueError as error:
                 raise ValueError(f"the check {check.name}: {error}") from error

@@ -2,7 +2,6 @@
 
 import importlib
 from collections.abc import Iterable
-from urllib.parse import SplitResult, urlsplit
 
 from pydantic import Field
 
@@ -31,21 +30,6 @@ class ServerCheck(ConnectionSettings, AddressedCheck, SimpleKind):
     def target(self) -> str:
         """The host and port."""
         return format_address(self.host, self.port)
-
-    @classmethod
-    def split_url(cls, text: object) -> SplitResult:
-        """Split a URL that has a host. Raises ``ValueError`` without quoting it, since it may hold a password."""
-        remedy = f"write {cls.example}"
-        if "@" in str(text):
-            remedy += "; in a password, write / ? # @ [ ] as %2F %3F %23 %40 %5B %5D"
-        try:
-            url = urlsplit(str(text))
-            is_valid = url.hostname and url.port != 0 and "@" not in url.path + url.query and "#" not in str(text)
-        except ValueError:
-            raise ValueError(remedy) from None
-        if not is_valid:
-            raise ValueError(remedy)
-        return url
 
     def secrets(self) -> Iterable[str]:
         """Return what the check sends and must not quote."""

@@ -18,7 +18,7 @@ from canary.client.starttls import DEFAULT_PORTS, StartTls, request_tls
 from canary.client.trace import Trace
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
-from canary.config.names import HostName
+from canary.config.names import HostName, format_address
 from canary.kinds.kind import SimpleKind
 from fivenines_core.wire.observation import Phase
 
@@ -43,12 +43,12 @@ class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):
     @property
     def request_summary(self) -> str:
         """The protocol, host and port."""
-        return f"TLS {self.host}:{self.port}"
+        return f"TLS {self.target}"
 
     @property
     def target(self) -> str:
         """The host and port."""
-        return f"{self.host}:{self.port}"
+        return format_address(self.host, self.port)
 
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
@@ -56,7 +56,7 @@ class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):
         url = urlsplit(written.pop("url"))
         if not url.hostname:
             raise ValueError(f"write {cls.example}")
-        port = url.port or DEFAULT_PORTS.get(str(written.get("starttls")), 443)
+        port = DEFAULT_PORTS.get(str(written.get("starttls")), 443) if url.port is None else url.port
         return {"host": url.hostname, "port": port} | written
 
     def prepare(self) -> None:
@@ -86,7 +86,6 @@ class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):
         sock = await probe.open_socket(self)
         try:
             if self.starttls:
-                probe.trace.phase = Phase.WAIT
                 await request_tls(sock, self.starttls)
         except BaseException:
             sock.close()

@@ -31,9 +31,10 @@ class DriverConnections:
     async def attach(
         self, probe: Probe, sock: socket.socket, factory: Callable[[], P], **tls: Any
     ) -> tuple[asyncio.Transport, P]:
-        """Start the protocol on the socket."""
+        """Start the protocol on the socket, which only the transport closes from now on."""
+        sock = socket.socket(fileno=sock.detach())  # closed behind the loop's back, its number would fail other probes
         transport, protocol = await asyncio.get_running_loop().create_connection(factory, sock=sock, **tls)
-        self._opened.callback(transport.abort)
+        self._opened.callback(_abort, transport)
         probe.trace.phase = Phase.WAIT
         return transport, protocol
 
@@ -51,6 +52,11 @@ class DriverConnections:
     def close(self) -> None:
         """Close all connections at once."""
         self._opened.close()
+
+
+def _abort(transport: asyncio.Transport) -> None:
+    with contextlib.suppress(AttributeError):  # early Python 3.11 raises it for a TLS transport that is closed
+        transport.abort()
 
 
 def record_response_time(trace: Trace, began: float) -> None:

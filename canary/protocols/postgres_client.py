@@ -2,7 +2,9 @@
 
 import asyncio
 import contextlib
+import re
 import socket
+import ssl
 import struct
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, field
@@ -29,6 +31,10 @@ _REASONS = {  # by the start of the SQLSTATE: "PostgreSQL Error Codes", appendix
     "57P": "not_ready",
     "08003": "connection_closed",
 }
+_NO_ACCESS = ("3D000", "42501")  # no such database, or no right to connect to it
+_POOLER_FULL = re.compile(r"no more connections|connections exceeded")
+_POOLER_NO_ACCESS = re.compile(r"(?i)auth\w* failed|no such|not allowed|login (failed|rejected)|SSL required")
+"""PgBouncer has one SQLSTATE for all errors, so only the message tells them apart."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,29 +53,37 @@ class Route:
         self.probe, self.connections = probe, DriverConnections(check_name=sslmode != "verify-ca")
         self._check, self._tls, self._sslmode = check, tls, sslmode
         self._loop, self._is_connected = asyncio.get_running_loop(), False
+        self._is_tls_offered = False
 
     def __getattr__(self, name: str) -> Any:
         """Pass everything else on to the real loop."""
         return getattr(self._loop, name)
 
     async def create_connection(self, factory: Callable[[], asyncio.Protocol], *_: object) -> tuple[Any, Any]:
-        """Open the session's connection, or a second one to the same address, on which asyncpg cancels a statement."""
+        """Open the session's connection, or another to the same address: for a second login, or to cancel."""
         probe, host = self.probe, self._check.host_and_port[0]
         if self._is_connected:
             probe = Probe(probe.tools, probe.turn, probe.deadline, probe.trace.address)
         self._is_connected = True
         sock = await self.connections.open_socket(probe, self._check)
-        if not await self._negotiate_tls(sock, probe):
+        if not await self._negotiate_tls(sock):
             return await self.connections.attach(probe, sock, factory)
         return await self.connections.attach_with_tls(probe, sock, factory, self._tls, self._tls.tls_name(host))
 
-    async def _negotiate_tls(self, sock: socket.socket, probe: Probe) -> bool:
+    def give_up_tls(self) -> bool:
+        """Make further connections without TLS. Return False if that is forbidden, or would change nothing."""
+        if self._sslmode != "prefer" or not self._is_tls_offered:
+            return False
+        self._sslmode, self.probe.trace.phase = "disable", Phase.WAIT
+        return True
+
+    async def _negotiate_tls(self, sock: socket.socket) -> bool:
         if self._sslmode == "disable":
             return False
-        probe.trace.phase = Phase.WAIT
         await self._loop.sock_sendall(sock, _SSL_REQUEST)
         match await self._loop.sock_recv(sock, 1):
             case b"S":
+                self._is_tls_offered = True
                 return True
             case b"N" if self._sslmode == "prefer":
                 return False
@@ -85,6 +99,10 @@ class Session:
 
     def __init__(self, connection: asyncpg.Connection) -> None:
         self.connection, self.is_writing = connection, False
+
+    async def ping(self) -> None:
+        """Run ``SELECT 1`` outside a transaction, which a pooler may forbid."""
+        await self.connection.execute("SELECT 1")
 
     async def read(self, query: str, seconds: float) -> str | None:
         """Return the text of the first value. The server gives up by itself shortly after ``seconds``."""
@@ -138,21 +156,7 @@ async def open_session(route: Route, login: Login) -> AsyncIterator[Session]:
     """Log in for the duration of the block. Raises ``AttemptFailed``, with the server's message in the trace's body."""
     trace, began, session = route.probe.trace, monotonic(), None
     try:
-        connection = await asyncpg.connect(
-            host="canary",  # the route ignores it
-            port=1,
-            user=login.user,
-            password=login.password or "",  # with None, asyncpg would send PGPASSWORD to whichever server this is
-            database=login.database or login.user,
-            ssl=False,
-            direct_tls=False,
-            target_session_attrs="any",
-            statement_cache_size=0,  # named statements fail behind PgBouncer
-            server_settings={"application_name": "fivenines"},
-            timeout=None,
-            loop=route,
-        )
-        yield (session := Session(connection))
+        yield (session := Session(await _log_in(route, login)))
         record_response_time(trace, began)
     except (AttemptFailed, OSError):
         raise
@@ -165,6 +169,36 @@ async def open_session(route: Route, login: Login) -> AsyncIterator[Session]:
                 await _log_out(session.connection)
 
 
+async def _log_in(route: Route, login: Login) -> asyncpg.Connection:
+    """Connect. As in libpq, ``prefer`` tries without TLS after a failed handshake or a refusal by an access rule."""
+    try:
+        return await _connect(route, login)
+    except (ssl.SSLError, asyncpg.InvalidAuthorizationSpecificationError) as error:
+        if isinstance(error, asyncpg.InvalidPasswordError) or not route.give_up_tls():
+            raise
+        try:
+            return await _connect(route, login)
+        except asyncpg.InvalidAuthorizationSpecificationError as second:
+            raise (second if isinstance(second, asyncpg.InvalidPasswordError) else error) from None
+
+
+async def _connect(route: Route, login: Login) -> asyncpg.Connection:
+    return await asyncpg.connect(
+        host="canary",  # the route ignores it
+        port=1,
+        user=login.user,
+        password=login.password or "",  # with None, asyncpg would send PGPASSWORD to whichever server this is
+        database=login.database or login.user,
+        ssl=False,
+        direct_tls=False,
+        target_session_attrs="any",
+        statement_cache_size=0,  # named statements fail behind PgBouncer
+        server_settings={"application_name": "fivenines"},
+        timeout=None,
+        loop=route,
+    )
+
+
 def _reason(error: Exception, session: Session | None) -> tuple[str, str]:
     """Return the reason code and detail for an error during the login, or in ``session``."""
     if not isinstance(error, asyncpg.PostgresError):
@@ -175,7 +209,13 @@ def _reason(error: Exception, session: Session | None) -> tuple[str, str]:
     if isinstance(error, asyncpg.ReadOnlySQLTransactionError) and session and session.is_writing:
         return "read_only", detail
     known = (reason for start, reason in _REASONS.items() if str(error.sqlstate).startswith(start))
-    return next(known, "query_failed" if session else "login_refused"), detail
+    return next(known, "query_failed" if session else _refusal_reason(error)), detail
+
+
+def _refusal_reason(error: asyncpg.PostgresError) -> str:
+    if _POOLER_FULL.search(str(error)):
+        return "too_many_connections"
+    return "login_refused" if error.sqlstate in _NO_ACCESS or _POOLER_NO_ACCESS.search(str(error)) else "not_ready"
 
 
 async def _log_out(connection: asyncpg.Connection) -> None:

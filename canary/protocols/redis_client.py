@@ -36,6 +36,8 @@ class Session(Connection):
     def __init__(self, streams: Streams, username: str | None, password: str | None, db: int) -> None:
         super().__init__(username=username, password=password, db=db, protocol=2, socket_timeout=None)
         self._streams = streams
+        # With any of these, depending on its version, the driver sends CLIENT SETINFO, on which proxies hang up.
+        vars(self).update(driver_info=None, lib_name=None, lib_version=None)
 
     async def _connect(self) -> None:
         self._reader, self._writer = self._streams

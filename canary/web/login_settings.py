@@ -34,7 +34,7 @@ class OAuth2(BaseModel):
     client_secret: Secret | None = Field(None, repr=False, description="The client's secret, usually as ${NAME}.")
     client_secret_file: Path | None = Field(None, description="The file with the client's secret.")
     scopes: Annotated[tuple[Line, ...], BeforeValidator(_split_words, json_schema_input_type=str | list[str])] = ()
-    params: dict[Line, Line] = Field(
+    params: dict[Line, Line | tuple[Line, ...]] = Field(
         {}, max_length=20, repr=False, description="More parameters of the token request, such as audience."
     )
 

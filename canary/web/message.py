@@ -40,7 +40,7 @@ class Message:
     def encode(self, host: str) -> bytes:
         """Return the HTTP/1.1 bytes. ``host`` is the Host header unless the request has its own."""
         # Without Accept-Encoding any coding would do: RFC 9110, section 12.5.3.
-        defaults = {"Host": host, "User-Agent": "fivenines-canary", "Accept-Encoding": "identity"}
+        defaults = {"Host": host, "User-Agent": "fivenines-canary", "Accept": "*/*", "Accept-Encoding": "identity"}
         lines = [f"{self.method} {self.target.path} HTTP/1.1"]
         lines += [f"{name}: {value}" for name, value in merge_headers(defaults, self.headers).items()]
         payload = (self.body or "").encode()

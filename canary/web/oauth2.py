@@ -106,7 +106,8 @@ class TokenCache:
             fields |= {"client_id": settings.client_id, "client_secret": secret}
         else:  # RFC 6749, section 2.3.1
             headers["Authorization"] = basic_authorization(quote_plus(settings.client_id), quote_plus(secret))
-        return Message("POST", settings.token_url, parse_target(settings.token_url), headers, urlencode(fields))
+        body = urlencode(fields, doseq=True)
+        return Message("POST", settings.token_url, parse_target(settings.token_url), headers, body)
 
     def _failure(self, trace: Trace, reason: str, problem: str) -> Trace:
         """Return a failure without the token endpoint's address, which is not one of the service's."""

@@ -3,7 +3,7 @@
 import re
 import string
 from dataclasses import replace
-from urllib.parse import quote, urljoin
+from urllib.parse import quote, urljoin, urlsplit
 
 from canary.web.message import Message
 from canary.web.urls import UrlTarget, split_url
@@ -39,6 +39,9 @@ def _escape(reference: bytes) -> str:
 def redirected(message: Message, status: int, location: str) -> Message:
     """Return the next request. ``location`` is the header's bytes as Latin-1. Raises ``ValueError``."""
     url, target = resolve_url(message.url, location, "latin-1")
+    parts = urlsplit(url)  # punctuation stays as the server wrote it, since a signature may cover the exact text
+    path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
+    target = replace(target, path=quote(path, safe=string.punctuation))
     if (status == 303 and message.method not in ("GET", "HEAD")) or (status < 303 and message.method == "POST"):
         headers = {name: value for name, value in message.headers.items() if not name.lower().startswith("content-")}
         return Message("GET", url, target, headers)

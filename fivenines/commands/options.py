@@ -71,7 +71,7 @@ def print_warnings(warnings: Iterable[str]) -> None:
 
 
 def require_runnable_checks(config: Config) -> None:
-    """Exit with status 2 if a check lacks a file, a library or a permission on this machine."""
+    """Exit with status 2 if a check lacks a file or a library on this machine."""
     from fivenines.embedded.config_files import check_problems  # noqa: PLC0415 - it imports aiohttp and numpy
 
     if problems := format_error_list(check_problems(config)):

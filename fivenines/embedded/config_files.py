@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel
 
-from canary.kinds.kind import Kind
+from canary.kinds.kind import Kind, NotPermitted
 from cfa.api.ping_tokens import token_problems
 from cfa.delivery.destinations.by_apprise import MissingPackage, import_apprise
 from dashboards.config.logo import read_logo
@@ -36,7 +36,7 @@ _MAY_BE_PATHS = ("collector.history.", "cfa.destinations.", "canary.checks.")
 _MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"}
 
 
-def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
+def find_problems(config: Config, files_of: Collection[str], *, permissions: bool = True) -> Iterator[str]:
     """Yield ``file:line: key: problem`` for each problem.
 
     Files that the settings name are read only for the sections in ``files_of``.
@@ -44,7 +44,8 @@ def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
     problems = list(_setting_problems(config, files_of))
     yield from (problem for _, problem in problems)
     if "canary" in files_of:
-        yield from check_problems(config, skip={".".join(key.split(".")[:3]) for key, _ in problems})
+        skip = {".".join(key.split(".")[:3]) for key, _ in problems}
+        yield from check_problems(config, skip, permissions=permissions)
     if "cfa" in files_of:
         for name, problem in token_problems(config.cfa.jobs).items():
             if all(key != f"cfa.jobs.{name}.token_file" for key, _ in problems):
@@ -52,11 +53,11 @@ def find_problems(config: Config, files_of: Collection[str]) -> Iterator[str]:
                 yield _at(config, ("services", name, "heartbeat") if is_shorthand else ("cfa", "jobs", name), problem)
 
 
-def check_problems(config: Config, skip: Collection[str] = ()) -> Iterator[str]:
+def check_problems(config: Config, skip: Collection[str] = (), *, permissions: bool = False) -> Iterator[str]:
     """Yield a line for each check that this machine is to run and cannot, unless ``skip`` has ``canary.checks.0``."""
     locations, skipped = check_locations(config.origin.tree), {*skip, *_probed_elsewhere(config)}
     for index, (check, location) in enumerate(zip(config.canary.checks, locations, strict=False)):
-        if f"canary.checks.{index}" not in skipped and (problem := setup_problem(check)):
+        if f"canary.checks.{index}" not in skipped and (problem := setup_problem(check, permissions=permissions)):
             yield _at(config, location, problem)
 
 
@@ -71,12 +72,13 @@ def _at(config: Config, location: KeyPath, problem: str) -> str:
     return f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"
 
 
-def setup_problem(check: Kind) -> str:
+def setup_problem(check: Kind, *, permissions: bool = True) -> str:
     """Return the file, library or permission that the check lacks here, with the remedy; empty if it can run."""
     try:
         check.prepare()
     except (OSError, ValueError) as error:
-        return without_secrets(str(error))
+        if permissions or not isinstance(error, NotPermitted):
+            return without_secrets(str(error))
     return ""
 
 

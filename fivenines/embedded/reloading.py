@@ -251,7 +251,7 @@ class Reloader:
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
-        if problems := [*find_problems(new_config, sections), *_storage_problems(sections)]:
+        if problems := [*find_problems(new_config, sections, permissions=False), *_storage_problems(sections)]:
             raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart

@@ -219,7 +219,7 @@ def issuer():
 
 def with_oauth2(site, login):
     client = {"token_url": f"{login.url}/token", "client_id": "me", "client_secret": "s3 cret", "scopes": "a b"}
-    return short(get=site.url, oauth2=client)
+    return short(get=site.url, oauth2=client | {"params": {"resource": ["x", "y"], "audience": "shop"}})
 
 
 async def test_a_token_is_shared_renewed_early_and_dropped_when_refused(monkeypatch):
@@ -236,7 +236,8 @@ async def test_a_token_is_shared_renewed_early_and_dropped_when_refused(monkeypa
             assert (await attempt())[0] == "", "the old token is still valid"
     assert [request.headers["Authorization"][-1] for request in site.requests] == list("111233")
     assert login.requests[0].headers["Authorization"] == "Basic bWU6czMrY3JldA=="
-    assert parse_qs(login.requests[0].body) == {"grant_type": ["client_credentials"], "scope": ["a b"]}
+    params = {"resource": ["x", "y"], "audience": ["shop"]}
+    assert parse_qs(login.requests[0].body) == {"grant_type": ["client_credentials"], "scope": ["a b"]} | params
 
 
 @pytest.mark.parametrize(

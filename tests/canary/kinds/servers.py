@@ -34,7 +34,7 @@ def _postgres_program(name):
 
 
 @contextlib.contextmanager
-def postgres_server():
+def postgres_server(access_rules=""):
     with tempfile.TemporaryDirectory() as name:  # pytest's folders are closed to other users
         folder, port, user = Path(name), free_port(), "nobody" if os.geteuid() == 0 else None
         issued = issue(folder, "db", issue(folder, "ca"))
@@ -52,6 +52,8 @@ def postgres_server():
             "data",
         ]
         subprocess.run(create, cwd=folder, user=user, check=True, capture_output=True)
+        rules = folder / "data/pg_hba.conf"
+        rules.write_text(access_rules + rules.read_text())
         tls = ["--ssl=on", f"--ssl_cert_file={issued.file}", f"--ssl_key_file={issued.key_file}"]
         start = [_postgres_program("postgres"), "-D", "data", "-F", "-h", "127.0.0.1", "-p", str(port), "-k", folder]
         with started([*start, *tls], port, cwd=folder, user=user):

@@ -169,6 +169,11 @@ def test_a_missing_right_to_write_is_no_outage(server, url):
     assert reason(probe(url, write=True, table="closed.canary")) in OWN_FAULTS
 
 
+def test_a_refusal_over_tls_is_a_verdict_on_the_event_loop_of_commands(url):
+    traces = asyncio.run(attempts(check_of(url, database="gone"), count=5))
+    assert set(map(reason, traces)) == {"login_refused"}
+
+
 def test_a_full_server_is_named(server, url):
     with changed(server, "ALTER USER monitor CONNECTION LIMIT 0", "ALTER USER monitor CONNECTION LIMIT -1"):
         assert reason(probe(url)) == "too_many_connections"
