@@ -193,9 +193,7 @@ class Planner:
         is_too_soon = is_reported and now - record.sent_at < UPDATE_SECONDS
         was_named = not is_reported and self._was_named(record.last, alert)
         carrier = None
-        # Whoever acknowledged a page here did not answer for an alert that had paged only elsewhere until then.
-        is_handed_over = page and not told and alert.has_paged and alert.changed_at < (page[1].acknowledged_at or 0.0)
-        if page and not is_reported and not is_handed_over and (was_named or page[1].is_audible):
+        if page and not is_reported and (was_named or page[1].is_audible) and self._is_heard(envelope, alert, page[1]):
             # Only the alert's own time follows a clock that is set back.
             carrier = page[0] if tracked.may_ride(alert, min(page[0].page_sent_at, page[1].changed_at)) else None
         causes = set() if is_reported else {cause.service for cause in alert.causes}
@@ -211,6 +209,20 @@ class Planner:
             is_reminder_due=told is not None and self._is_reminder_due(tracked.incident, alert, told, now),
             is_after_hours=tracked.incident.severity == "ticket" and self._is_after_hours(envelope, service),
         )
+
+    def _is_heard(self, envelope: Envelope, alert: AlertStatus, carrier: AlertStatus) -> bool:
+        """Return whether an update will do for an alert. Whoever has acknowledged a page answers only for what they knew.
+
+        A pager does not report acknowledgements, so one is assumed if an alert is routed there long after it fired.
+        """
+        record, last = envelope.record, envelope.record.last
+        is_rerouted = envelope.claims.get(alert.service) == Claim() and envelope.at - alert.changed_at > MERGE_SECONDS
+        if carrier.acknowledged_at is None and not (is_rerouted and envelope.destination in self.routes.pagers):
+            return True
+        if not alert.is_audible or any(told.service == alert.service for told in record.open):
+            return True
+        own = last.services or [part.service for part in last.incident.affected if part.until is None] if last else ()
+        return alert.service in map(self._inventory.renames.name, own)
 
     def _is_after_hours(self, envelope: Envelope, service: str) -> bool:
         tracked = envelope.tracked

@@ -193,3 +193,24 @@ def test_an_acknowledged_return_does_not_wake_a_pager_again_when_it_lasts():
     story.run(130, down("shop"))
     actions = [action for action, _ in story.pager_events("pagerduty")]
     assert actions == ["trigger", "resolve", "trigger", "update", "trigger"]
+
+
+@pytest.mark.parametrize(("moves_at", "kind"), [(0, "update"), (15, "trigger"), (35, "trigger")])
+def test_an_acknowledged_page_carries_only_what_was_its_destinations_own(moves_at, kind):
+    """Shop is pending when blog's page is acknowledged, and pages at 30 s."""
+    story = Story({"blog": team("blog"), "shop": {"page_after": "30s", **team("shop")}})
+    for second in range(40):
+        if second == 10:
+            story.act("acknowledge", story.sent[0].incident.id, services=("blog",))
+        if second == moves_at:
+            story.restart({"blog": team("blog"), "shop": {"page_after": "30s", **team("blog")}})
+        story.run(1, down("blog", "shop"))
+    assert story.kinds("blog-webhook") == ["trigger", "update", kind]
+
+
+def test_a_service_that_moves_to_a_pager_opens_its_alert_anew():
+    story = Story({"blog": {"notify": PAGER}, "shop": team("shop")})
+    story.run(30, down("blog", "shop"))
+    story.restart({"blog": {"notify": PAGER}, "shop": {"notify": PAGER}})
+    story.run(5, down("blog", "shop"))
+    assert [action for action, _ in story.pager_events("blog-pagerduty")] == ["trigger", "resolve", "trigger"]
