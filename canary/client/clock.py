@@ -6,12 +6,16 @@ millisecond resolution.
 
 import time
 from collections.abc import Callable
+from math import inf
+
+MIN_STEP_SECONDS = 1.0
 
 
 class Clock:
     """Converts monotonic time to UTC epoch seconds. It rereads the system clock each second to follow steps.
 
-    ``utc_now`` replaces the system clock.
+    A time before a step forward, or before the machine slept, keeps the old reading. Otherwise a probe in flight would
+    be dated in the time that was skipped, and count as downtime there. ``utc_now`` replaces the system clock.
     """
 
     def __init__(self, skew: Callable[[], float] = float, utc_now: Callable[[], float] | None = None) -> None:
@@ -19,10 +23,15 @@ class Clock:
         self._utc_now = utc_now or time.time
         self._read_at = time.monotonic()
         self._offset = self._utc_now() - self._read_at
+        self._stepped_after, self._step_seconds = -inf, 0.0
 
     def wall(self, monotonic: float | None = None) -> float:
         """Return the UTC epoch seconds at a monotonic time, by default now."""
         now = time.monotonic()
         if now - self._read_at > 1.0:
-            self._offset, self._read_at = self._utc_now() - now, now
-        return (now if monotonic is None else monotonic) + self._offset + self._skew()
+            offset = self._utc_now() - now
+            if abs(step := offset - self._offset) > MIN_STEP_SECONDS:
+                self._stepped_after, self._step_seconds = self._read_at, max(0.0, step)
+            self._offset, self._read_at = offset, now
+        at = now if monotonic is None else monotonic
+        return at + self._offset - (self._step_seconds if at <= self._stepped_after else 0.0) + self._skew()
