@@ -163,6 +163,8 @@ class Engine:
         engine._committed_at = await store.run(store.meta, "received_at")
         engine.evaluator.checks.recorder.load(await store.run(store.outages, engine._received_at - MEMORY_SECONDS))
         engine._is_restored = bool(await store.run(store.meta, "restore_unseen"))
+        for job in engine.evaluator.jobs.jobs.values() if engine._is_restored else ():
+            job.state.runs.record_restore()
         if engine._merged_feed is not None:
             engine._merged_feed.on_missed_entries = engine.missed_entries.set
             engine._merged_feed.resume(engine.cursor, engine._received_at)

@@ -47,6 +47,11 @@ def test_downtime_from_the_spools_of_several_locations(seed):
 
 
 @pytest.mark.slow
+def test_a_restore_during_the_run_of_a_job_leaves_no_page_open():
+    assert_promises_hold(range(1659, 1660))
+
+
+@pytest.mark.slow
 def test_what_a_location_saw_healthy_stays_so_after_its_death():
     events = Event(20, "cut", "oak", 80), Event(60, "kill", "az2", 100)
     assert judge(play(World((Service("oak"),), (Destination("chat"),), events, 120, locations=2))) == []

@@ -47,6 +47,7 @@ class Runs(msgspec.Struct, kw_only=True):
     * ``logged``: the output of runs that are not open.
     * ``ended_at``: when the latest runs ended. ``started_at`` has their starts, since an end may be sent twice.
     * ``failed_start``: the start of the newest run that has reported a failure.
+    * ``restored``: the starts of the runs that were open in a backup. The next success stands for their lost ends.
     """
 
     open: dict[str, Run] = {}
@@ -55,6 +56,7 @@ class Runs(msgspec.Struct, kw_only=True):
     ended_at: dict[str, float] = {}
     started_at: dict[str, float] = {}
     failed_start: float = 0.0
+    restored: list[float] = []
 
     @property
     def oldest_start(self) -> float | None:
@@ -90,7 +92,15 @@ class Runs(msgspec.Struct, kw_only=True):
             _remember(self.started_at, run_id, started_at)
         if started_at and ping.kind == "fail":
             self.failed_start = max(self.failed_start, started_at)
+        if self.restored and ping.kind != "fail":
+            self.open = {key: each for key, each in self.open.items() if each.started_at not in self.restored}
+            self.hung = {key: each for key, each in self.hung.items() if each.since not in self.restored}
+            self.restored = []
         return started_at, ping.output or logged or output
+
+    def record_restore(self) -> None:
+        """Record that this state came from a backup, after which the open runs may have ended."""
+        self.restored = [run.started_at for run in self.open.values()]
 
     def precedes_failure(self, ping: Ping, started_at: float | None) -> bool:
         """Return whether a run that has just ended is known to have started before one that failed."""

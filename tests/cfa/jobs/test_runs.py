@@ -204,3 +204,16 @@ def test_nothing_lets_an_earlier_run_resolve_a_failure(meanwhile):
     assert "resolve" not in story.kinds()
     run(story, None)
     assert story.kinds()[-1] == "resolve"
+
+
+@pytest.mark.parametrize(("off_seconds", "kinds"), [(60, []), (HOUR, ["trigger", "resolve"])])
+def test_the_next_success_ends_a_run_that_was_open_in_a_backup(off_seconds, kinds):
+    story = after_first_run()
+    story.ping("start", run_id=FIRST)
+    story.evaluator.jobs.jobs["backup"].state.runs.record_restore()
+    story.switch_off(off_seconds)
+    story.wait(10)
+    run(story, SECOND)
+    assert story.kinds() == kinds
+    story.wait(2 * HOUR)
+    assert story.kinds() == kinds
