@@ -110,13 +110,16 @@ def _missing_all_clear(truth: Truth, destination: Destination, belief: Belief) -
         each for each in truth.beliefs[destination.name] if each.first.key == first.key and each.until == belief.until
     ]
     services = [truth.services[each.service] for each in (sharing if destination.is_pager else [belief])]
+    services += _held_in_alert(truth, destination, belief) if destination.is_pager else []
     services = [each for each in services if truth.may_concern(destination, each, belief.until)]
     outages = [
         (each, outage)
         for each in services
         for outage in truth.outages(each) + truth.world.happenings(("cut",), each.name)
     ]
-    over_at = first.at
+    # A backup brings back an alert without the results that ended it, so its recovery must be seen again.
+    restores = truth.acts(("restore",), first.at - SLACK, first.at)
+    over_at = truth.after(first.at, truth.seconds_to_recover(service)) if restores else first.at
     for each, outage in sorted(outages, key=lambda pair: pair[1].at):
         if outage.at <= truth.delivered_by(destination, over_at):
             over_at = max(over_at, truth.recovered_by(each, outage, is_held=True))
@@ -126,6 +129,13 @@ def _missing_all_clear(truth: Truth, destination: Destination, belief: Belief) -
     )
     if is_owed and by < min(belief.until, truth.world.seconds):
         yield Violation(by, "all_clear", f"{service.name} has recovered, and {destination.name} does not know")
+
+
+def _held_in_alert(truth: Truth, destination: Destination, belief: Belief) -> list[Service]:
+    """Return the services that a pager's alert says it is watching. An acknowledged one does not show them fail."""
+    messages = (each for each in truth.messages[destination.name] if belief.first.at <= each.at < belief.until)
+    text = "\n".join(each.text for each in messages if each.key == belief.first.key)
+    return [each for each in truth.world.services if f"\n{each.name}  recovered; watching" in text]
 
 
 # --- Needless messages ---

@@ -39,3 +39,10 @@ def test_one_location_causes_downtime_only_once_no_other_runs():
     death = Act(70, "canary_kill", 300, location="az2")
     assert broken([], [CUT], locations=2) == broken([(70, 120)], [CUT], [death], locations=2) == set()
     assert broken([(20, 120)], [CUT], [death], locations=2) == {"false_downtime"}
+
+
+def test_after_a_step_forward_downtime_goes_on_with_the_next_probe():
+    events = OUTAGE, Event(60, "clock_ahead", "", 600)
+    assert broken([(20, 60), (665, 720)], events) == set()
+    assert broken([(20, 60), (666, 720)], events) == {"missing_downtime"}
+    assert broken([(20, 60), (650, 720)], events) == {"false_downtime"}

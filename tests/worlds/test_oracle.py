@@ -327,3 +327,25 @@ def test_tickets_wait_for_the_hours_on_the_local_clock_and_pages_do_not():
     assert broken(cut, chat(170, "TICKET oak"), **settings) == {"ticket"}
     assert broken(cut, Event(100, "clock", "", 3600), chat(151, "TICKET oak"), **settings) == {"ticket_out_of_hours"}
     assert broken(OAK_FAILS, **settings) == {"paged"}
+
+
+@pytest.mark.parametrize(
+    ("writes", "at", "rules"), [(True, 140, set()), (True, 160, {"paged"}), (False, 140, {"paged"})]
+)
+def test_a_rare_check_that_writes_may_take_the_longer_wait(writes, at, rules):
+    rare = replace(OAK, every=90, writes=writes, page_after=None)
+    assert broken(Event(20, "error", "oak", 200), chat(at, "PAGE oak"), services=(rare,), seconds=200) == rules
+
+
+def test_only_a_return_that_it_names_keeps_a_pagers_alert_open():
+    story = (*TRIGGERED[:2], Event(40, "error", "elm", 5))
+    returns, watching = Event(80, "error", "elm", 5), pager(132, "trigger", "UPDATE elm\nelm  recovered; watching")
+    assert broken(*story, returns, watching, destinations=(PAGER,)) == set()
+    for alone in (returns, watching):
+        assert broken(*story, alone, destinations=(PAGER,)) == {"all_clear"}
+
+
+@pytest.mark.parametrize(("ends_at", "rules"), [(185, set()), (250, {"all_clear"})])
+def test_an_alert_that_a_restore_brings_back_ends_after_another_recovery(ends_at, rules):
+    story = (*TRIGGERED, Act(100, "backup", 100), Act(167, "restore", 170), pager(170.1, "trigger", "PAGE oak"))
+    assert broken(*story, pager(ends_at, "resolve"), destinations=(PAGER,)) == rules

@@ -132,7 +132,8 @@ class Truth:
 
     def _longest_wait(self, service: Service, at: float) -> float:
         had_short_outage = any(each.at + HOLD < at + service.every + 60 for each in self.outages(service, at))
-        return service.page_after or (30 if had_short_outage else 3)
+        has_one_late_retry = service.retry_limit == 2 and service.every > 60  # it falls on the longer wait
+        return service.page_after or (30 if had_short_outage or has_one_late_retry else 3)
 
     def _retry_after(self, service: Service) -> float:
         return RETRY_AFTER_SECONDS if self.world.happenings(("busy",), service.name) else 0.0
