@@ -1,6 +1,7 @@
 """Validate and normalize the host names, name servers and ``HOST:PORT`` values in the configuration (pure)."""
 
 import ipaddress
+import re
 from functools import lru_cache
 from typing import Annotated
 from urllib.parse import urlsplit
@@ -17,6 +18,8 @@ def to_ascii_name(name: str) -> str:
     See RFC 5891, section 4.4, and RFC 3986, section 3.2.2. ASCII labels are unchanged, even those that are invalid in a
     host name, such as ``_sip``.
     """
+    if stray := re.search(r'\$(?!\{)|\{\{|["<>]', name):  # ${NAME} stands in for a variable that is not set here
+        raise ValueError(f"a host name has no {stray[0]}; write the name itself, or ${{NAME}} for a variable")
     if name.isascii():
         return name
     labels = idna.uts46_remap(name, std3_rules=False).split(".")

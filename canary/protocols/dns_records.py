@@ -2,13 +2,15 @@
 
 # ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
 
+import json
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
+from fivenines_core.model.plain_text import shorten
 
 if TYPE_CHECKING:
     from dns.message import Message
@@ -16,6 +18,14 @@ if TYPE_CHECKING:
 
 Rcode = Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED", "FORMERR", "NOTIMP", "NOTAUTH"]
 _RCODE_REASONS = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
+_TEXT_TYPES = ("TXT", "SPF")
+_EXAMPLES = {
+    "A": "192.0.2.1, or set type",
+    "AAAA": "2001:db8::1",
+    "MX": "10 mail.example.org, with its preference",
+    "SRV": "10 5 443 host.example.org",
+    "CAA": '0 issue "ca.example.org"',
+}
 
 
 def _normalize_type(text: str) -> str:
@@ -95,6 +105,23 @@ class DnsExpectations(BaseModel):
     authority: RecordPatterns | None = Field(None, description="Patterns for the records of the authority section.")
     additional: RecordPatterns | None = Field(None, description="Patterns for the records of the additional section.")
 
+    @model_validator(mode="after")
+    def _check_can_match(self) -> Self:
+        for text in self.expect_answers:
+            if "${" not in text and self._canonical(text) is None:  # a variable may be set only where the check runs
+                example = f", such as {_EXAMPLES[self.type]}" if self.type in _EXAMPLES else ""
+                raise ValueError(
+                    f"{text!r} is no {self.type} record, so it can never match; write it as dig +short does{example}"
+                )
+        if self.expect_answers and "NOERROR" not in self.expect_rcode and self.type not in ("CNAME", "DNAME", "ANY"):
+            raise ValueError("an error has no records, so they can never match; remove them or expect_rcode")
+        if self.only and len(self.expect_answers) < self._minimum(self.expect_rcode):
+            raise ValueError("only allows fewer records than min_answers, so it can never match; list all in expect")
+        return self
+
+    def _minimum(self, rcode: object) -> int:
+        return self.min_answers if self.min_answers is not None else int(rcode == "NOERROR")
+
     async def problem(self, wire: bytes, search: Search) -> tuple[str, str] | None:
         """Return the reason code and detail of the first unmet expectation, or None."""
         import dns.exception
@@ -115,13 +142,16 @@ class DnsExpectations(BaseModel):
         import dns.rdatatype
 
         rrsets = (rrset for rrset in message.answer if self.type in ("ANY", dns.rdatatype.to_text(rrset.rdtype)))
-        actual = {record.to_text().lower() for rrset in rrsets for record in rrset}
-        wanted = {self._canonical(text) for text in self.expect_answers}
+        records = [record.to_text() for rrset in rrsets for record in rrset]
+        served = {text.lower(): self._canonical(text) or text.lower() for text in records}
+        actual = set(served.values())
+        wanted = {served.get(_quote_words(text)) or self._canonical(text) or text for text in self.expect_answers}
         if missing := wanted - actual:
-            return "dns_wrong_answers", f"no {', '.join(sorted(missing))} among {', '.join(sorted(actual)) or 'none'}"
+            shown = shorten(", ".join(sorted(missing)), 80)  # to leave room for the answer
+            return "dns_wrong_answers", f"no {shown} among {', '.join(sorted(actual)) or 'none'}"
         if self.only and actual - wanted:
             return "dns_wrong_answers", f"unexpected: {', '.join(sorted(actual - wanted))}"
-        minimum = self.min_answers if self.min_answers is not None else int(rcode == "NOERROR")
+        minimum = self._minimum(rcode)
         if len(actual) < minimum:
             return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
         return None
@@ -136,13 +166,31 @@ class DnsExpectations(BaseModel):
                 return "dns_wrong_answers", prefix + problem
         return None
 
-    def _canonical(self, text: str) -> str:
-        """Normalize a record to dnspython's spelling, in lower case. Text that is not a record is only lower-cased."""
+    def _canonical(self, text: str) -> str | None:
+        """Normalize a record to one spelling, in lower case. Return None if it is no record of this type."""
         import dns.exception
+        import dns.name
         import dns.rdata
-        import dns.rdataclass
 
-        try:
-            return str(dns.rdata.from_text(dns.rdataclass.IN, self.type, text)).lower()
-        except (dns.exception.DNSException, ValueError):
+        if self.type == "ANY":
             return text.lower()
+        try:
+            if self.type in _TEXT_TYPES:
+                return _join_strings(text.strip()).lower()
+            return str(dns.rdata.from_text("IN", self.type, text, dns.name.root, relativize=False)).lower()
+        except (dns.exception.DNSException, ValueError):
+            return None
+
+
+def _quote_words(text: str) -> str:
+    """Return a text without quotes as a zone file reads it: each word is a string."""
+    return " ".join(f'"{word}"' for word in text.lower().split())
+
+
+def _join_strings(text: str) -> str:
+    """Return a TXT record as one quoted text, wherever the server splits it (RFC 7208, section 3.3)."""
+    from dns.tokenizer import Token, Tokenizer
+
+    tokens = Tokenizer(text).get_remaining() if text.lstrip("( \n").startswith('"') else [Token(0, text)]
+    joined = b"".join(token.unescape_to_bytes().value for token in tokens)
+    return json.dumps(joined.decode(errors="backslashreplace"), ensure_ascii=False)

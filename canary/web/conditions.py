@@ -7,7 +7,7 @@ import json
 import math
 import operator
 import re
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Annotated
@@ -18,6 +18,8 @@ from canary.config.json_path import MISSING, equal, find, parse_path
 from canary.web.templates import PLACEHOLDER, Values, as_text, fill_value
 
 MAX_CHARS = 1000
+TYPOGRAPHIC_QUOTES = tuple("“”„‟‘’‚«»‹›「」＂＇″´`")
+"""What word processors, chat programs and other keyboards put in place of straight quotes."""
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
 _PATH = rf'(?:\[{_STRING}\]|[^\s"()<>=!])+'
@@ -146,12 +148,44 @@ def _check_types(condition: Condition, right: str) -> None:
         raise ValueError(f"write a list after in, such as [ok, warm], not {right}")
     if condition.operator in _ORDERS and _as_number(wanted) is None:
         raise ValueError(f"write a number without a unit after {condition.operator}, or $.PATH, not {right}")
+    if condition.of_length and condition.operator == "contains":
+        raise ValueError(f"{condition.subject} is a number, which contains nothing; write ==, < or >")
     if condition.of_length and condition.operator not in (*_ORDERS, "in") and type(wanted) is not int:
         raise ValueError(f"compare {condition.subject} with a whole number, not {right}")
 
 
+def impossible_subject(conditions: Iterable[Condition]) -> str | None:
+    """Return a left-hand side for which no value meets all comparisons with constants."""
+    groups: dict[object, list[Condition]] = {}
+    for each in conditions:
+        is_constant = not isinstance(each.wanted, _OtherPath) and not re.search(r"[${]\{", str(each.wanted))
+        if is_constant and each.operator in ("==", "in", *_ORDERS):
+            groups.setdefault((parse_path(each.path), each.of_length), []).append(each)
+    return next((group[0].subject for group in groups.values() if not _can_hold(group)), None)
+
+
+def _can_hold(group: list[Condition]) -> bool:
+    """Try the values that the conditions name, and the numbers just above them: if any value passes, one of these does."""
+    values: list[object] = [-math.inf, 0]
+    for each in group:
+        values += each.wanted if each.operator == "in" and isinstance(each.wanted, list) else [each.wanted]
+    for number in [number for value in values if (number := _as_number(value)) is not None and abs(number) < 1e308]:
+        values += [math.floor(number), math.floor(number) + 1, math.nextafter(number, math.inf)]
+    if group[0].of_length:
+        values = [value for value in values if type(value) is int and value >= 0]
+    return any(
+        all(_compare(value, each.operator, each.wanted) is (not each.is_negated) for each in group) for value in values
+    )
+
+
+def _refuse_typographic_quotes(text: str) -> None:
+    if text.startswith(TYPOGRAPHIC_QUOTES) or text.endswith(TYPOGRAPHIC_QUOTES):
+        raise ValueError(f'typographic quotes in {text}; write straight ones: "…"')
+
+
 def _parse_pattern(text: str) -> str:
     """Return a regular expression. Quotes around it are dropped, and its backslashes stay as they are."""
+    _refuse_typographic_quotes(text)
     is_quoted = len(text) > 1 and text[0] == text[-1] and text[0] in "\"'"
     if not is_quoted and re.search(r"\s", text):
         raise ValueError(f"put a pattern with spaces in quotes: '{text}'")
@@ -164,6 +198,7 @@ def _parse_pattern(text: str) -> str:
 
 
 def _parse_value(text: str) -> object:
+    _refuse_typographic_quotes(text)
     if text.startswith(("$.", "$[")):
         parse_path(text)
         return _OtherPath(text)

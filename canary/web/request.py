@@ -1,14 +1,14 @@
 """The settings of one HTTP request and of its expected response (pure)."""
 
 import re
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Any, Self
 
-from pydantic import BeforeValidator, Field, JsonValue, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, JsonValue, model_validator
 
 from canary.client.response import MAX_BODY_BYTES
 from canary.config.checks import HeaderName, JsonPath, Line, Pattern
 from canary.config.connection import ConnectionSettings
-from canary.web.conditions import ConditionText
+from canary.web.conditions import Condition, ConditionText, impossible_subject, parse_condition
 from canary.web.login_settings import LoginSettings
 from canary.web.statuses import Statuses, accepted_codes
 from canary.web.templates import as_text
@@ -18,6 +18,9 @@ DEFAULT_REDIRECTS = 20
 """The limit of ``follow: true``, which is that of browsers."""
 MAX_REDIRECTS = 50
 
+_SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "PRI", "PROPFIND", "QUERY", "REPORT", "SEARCH", "TRACE")
+"""The methods that only read, according to IANA's HTTP Method Registry."""
+_SWITCHES = dict.fromkeys(("true", "yes", "on"), True) | dict.fromkeys(("false", "no", "off"), False)
 _LOOKS_AT_THE_END = re.compile(r"\$|\\Z|\(\?!")
 """A pattern with one of these may match the start of a body but not the whole."""
 
@@ -27,11 +30,17 @@ def _as_list(value: Any) -> Any:
 
 
 def _validate_follow(value: Any) -> Any:
-    if isinstance(value, str):  # filled from the environment
-        value = int(value) if value.isdecimal() else {"true": True, "false": False}.get(value.lower(), value)
+    if isinstance(value, str):
+        value = int(value) if value.isdecimal() else _SWITCHES.get(value.lower(), value)
     if not isinstance(value, int) or not 0 <= value <= MAX_REDIRECTS:
         raise ValueError(f"write true, false or the maximum number of redirects, up to {MAX_REDIRECTS}")
     return value
+
+
+def _normalize_method(text: str) -> str:
+    if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_.-]{0,63}", text):
+        raise ValueError(f"write one method such as GET, POST or PROPFIND, not {text!r}")
+    return text.upper()
 
 
 def _as_form_values(value: Any) -> Any:
@@ -69,7 +78,9 @@ class HttpRequest(ClientSettings):
     """One HTTP request, and what its response must be."""
 
     url: HttpUrl = Field(description="The http:// or https:// URL to request, including its path and query.")
-    method: Literal["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] = "GET"
+    method: Annotated[str, AfterValidator(_normalize_method)] = Field(
+        "GET", description="Any HTTP method, such as GET, POST or PROPFIND."
+    )
     body: str | None = Field(None, max_length=65536)
     form: dict[str, _FormValues] | None = Field(
         None, max_length=100, repr=False, description="The fields of a form, which are sent as the request's body."
@@ -117,8 +128,8 @@ class HttpRequest(ClientSettings):
 
     @property
     def may_write(self) -> bool:
-        """True for every method but GET and HEAD."""
-        return self.method not in ("GET", "HEAD")
+        """True unless the method is known to be safe."""
+        return self.method not in _SAFE_METHODS
 
     @property
     def expects_redirect(self) -> bool:
@@ -153,8 +164,29 @@ class HttpRequest(ClientSettings):
     def _check_bodies(self) -> Self:
         if self.form is not None and self.body is not None:
             raise ValueError("a request has one body; keep form or body")
-        if self.form is not None and not self.may_write:
+        if self.form is not None and self.method in ("GET", "HEAD"):
             raise ValueError(f"{self.method} sends no form; write post: URL, or put the fields into the URL's query")
         if self.method == "HEAD" and self.needs_body:
             raise ValueError("the response to HEAD has no body to examine; write get: URL")
+        return self
+
+    @model_validator(mode="after")
+    def _check_can_match(self) -> Self:
+        texts = [*self.expect_body, (self.expect_whole_body or "").strip()]
+        if accepted_codes(self.expect_status) <= {204, 304} and (any(texts) or self.expect_json or self.require):
+            raise ValueError("a response with this status has no body, so it can never match; expect only one of them")
+        if self.follow and accepted_codes(self.expect_status) <= {301, 302, 303, 307, 308}:
+            raise ValueError("a redirect is followed, so its status can never match; remove follow, or the status")
+        if any(part in text for part in self.lacks for text in texts):
+            raise ValueError("a text in lacks is part of an expected text, so they can never match; change one")
+        if {name.lower() for name in self.expect_headers} & {
+            name for name, like in self.lacks_headers.items() if not like
+        }:
+            raise ValueError("a header in expect_headers is also in lacks_headers, so they can never match; keep one")
+        values = (Condition(path, "==", wanted) for path, wanted in self.expect_json.items())
+        if subject := impossible_subject([*values, *map(parse_condition, self.require)]):
+            raise ValueError(
+                f"{subject} can never match: no value meets all that is required of it; correct the limits, or for a "
+                f"choice write {subject} in [a, b]"
+            )
         return self

@@ -13,7 +13,7 @@ WRITE_SUCCESS_STATUSES = (200, 201, 202, 204)
 
 _STANDARD_STATUS = re.compile(r"20[0-8]|30[0-8]|4[0-2][0-9]|431|451|50[0-9]|51[01]")
 _COMPARISON = re.compile(r"\s*(?:[<>]=?|[=!]=)\s*-?\d+(?:\.\d+)?\s*")
-_JSON_START = re.compile(r"""\s*(?:\[\s*)?\{\s*["']""")
+_JSON_START = re.compile(r"""\s*(?:\[\s*)?\{\s*["'“”„‘«]""")
 
 
 def expand_request(written: dict[str, Any]) -> dict[str, Any]:
@@ -26,6 +26,8 @@ def expand_request(written: dict[str, Any]) -> dict[str, Any]:
     derived = {"url": settings.pop(url_keys[0]), "method": method.upper()}
     if method not in ("get", "head"):
         derived["expect_status"] = WRITE_SUCCESS_STATUSES
+    if str(settings.get("method", method)).lower() not in METHODS:
+        derived["expect_status"] = (*WRITE_SUCCESS_STATUSES, 207)  # WebDAV's Multi-Status
     if "status" in settings:
         _set_status(settings, settings.pop("status"))
     if "json" in settings:

@@ -56,6 +56,10 @@ def _normalize(written: Any) -> tuple[int | str, ...]:
         statuses.append(int(text) if text.isdigit() else text)
     if not statuses:
         raise ValueError(_REMEDY)
+    if all(code < 200 and code != 101 for code in accepted_codes(tuple(statuses))):
+        raise ValueError(
+            "this status only precedes a response, so it can never match; write the final one, such as 200"
+        )
     if "any" not in statuses and len(statuses) > 1 and accepted_codes(tuple(statuses)) >= set(range(200, 600)):
         raise ValueError("one entry of the list is enough to pass, so every status would; write a range: 200-299")
     return tuple(statuses)

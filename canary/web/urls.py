@@ -17,6 +17,8 @@ MAX_SUMMARY_CHARS = 256
 """A collector refuses a whole batch if the summary of one request is longer."""
 _PATH_SAFE = "/%:@!$&'()*+,;=-._~"
 _SECOND_URL = re.compile(r"(?:\s|^[^?=]*[,;])[a-z][a-z0-9+]*://")
+_LOGIN_AS_HOST = re.compile(r"(?i)\w+://(?!localhost:)[\w-]+:\d*[/?#][^/@=]+@(?:[a-z][\w-]*\.[a-z]|\d+(?:\.\d+){3})")
+"""In ``https://me:12/ss@shop.example/``, the slash in the password makes a host and port of ``me:12``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,8 @@ def validate_url(url: str) -> str:
         raise ValueError(
             "this is more than one URL; write a list, with a dash before each URL (in one URL, write a comma as %2C)"
         )
+    if _LOGIN_AS_HOST.match(url):
+        raise ValueError("no user name in the url: use username and password_file (in a path, write @ as %40)")
     parse_target(url)
     return url
 

@@ -43,7 +43,10 @@ ActionArgument = Annotated[
 ServiceOption = Annotated[
     str, typer.Option("--service", help="Only incidents of this service. With ack: only these, as in blog,shop.")
 ]
-StateOption = Annotated[Literal["open", "closed", "all"], typer.Option("--state", help="Only incidents in this state.")]
+StateOption = Annotated[
+    Literal["open", "closed", "all"],
+    typer.Option("--state", case_sensitive=False, help="Only incidents in this state."),
+]
 SearchOption = Annotated[str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")]
 CommentOption = Annotated[
     str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")

@@ -58,7 +58,7 @@ def add(
     lasts: ForOption = None,
     start: StartOption = None,
     end: EndOption = None,
-    repeat: Annotated[Repeat | None, typer.Option("--repeat", help="Repeat at the same local time until you expire it.")] = None,
+    repeat: Annotated[Repeat | None, typer.Option("--repeat", case_sensitive=False, help="Repeat at the same local time until you expire it.")] = None,
     time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
     exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. The command prints what is taken out.")] = False,
     comment: CommentOption = "",

@@ -11,7 +11,7 @@ import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.options import fail, load_effective_config
-from fivenines.commands.times import next_occurrence, parse_duration_option, parse_time_option
+from fivenines.commands.times import parse_duration_option, parse_planned_time
 from fivenines.embedded import secrets
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
@@ -84,11 +84,7 @@ def parse_time_span(lasts: str | None, start: str | None, end: str | None, zone:
     if (lasts is None) == (end is None):
         fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
     now = time.time()
-    fields = (
-        {"starts_at": next_occurrence(start, zone, now) or parse_time_option("--start", start, zone)} if start else {}
-    )
+    fields = {"starts_at": parse_planned_time("--start", start, zone, now, now)} if start else {}
     if end is not None:
-        return fields | {
-            "ends_at": next_occurrence(end, zone, fields.get("starts_at", now)) or parse_time_option("--end", end, zone)
-        }
+        return fields | {"ends_at": parse_planned_time("--end", end, zone, now, fields.get("starts_at", now))}
     return fields | {"for_seconds": parse_duration_option("--for", lasts or "")}

@@ -3,6 +3,8 @@
 import re
 from datetime import UTC, datetime, timedelta, tzinfo
 
+import typer
+
 from fivenines.commands.options import fail
 from fivenines.config.durations import parse_duration
 
@@ -17,8 +19,10 @@ def parse_time(text: str, zone: tzinfo | None = UTC) -> float:
     iso = " ".join(text.upper().split()).replace("/", "-")
     iso = re.sub(r" ?(UTC|GMT)$", "Z", iso)
     iso = re.sub(r"(?<=[- T+])(\d)(?!\d)", r"0\1", iso)
+    iso = re.sub(r"(?<=[ T])\d\d(\.\d\d){1,2}(?!\d)", lambda clock: clock[0].replace(".", ":"), iso)
+    is_misread = re.search(r"(?<!:\d\d:\d\d)(?<!\d{6})(?<!^\d{4}-\d\d-\d\d)[.,]", iso)  # as a fraction of a second
     try:
-        parsed = datetime.fromisoformat(re.sub(r" (?=[-+Z])", "", iso))
+        parsed = None if is_misread else datetime.fromisoformat(re.sub(r" (?=[-+Z])", "", iso))
     except ValueError:
         parsed = None
     if parsed is None or (parsed.tzinfo or zone) is None or not 1970 <= parsed.year < 9999:
@@ -41,12 +45,35 @@ def next_occurrence(text: str, zone: tzinfo, after: float) -> float | None:
     return None
 
 
-def parse_time_option(option: str, text: str, zone: tzinfo = UTC) -> float:
-    """Parse the value of ``option`` as a time, or exit with status 2."""
+def parse_time_option(option: str, text: str, zone: tzinfo = UTC, other_forms: str = "") -> float:
+    """Parse the value of ``option`` as a time, or exit with status 2. Warn of an offset that may be meant as a range."""
     try:
-        return parse_time(text, zone)
+        at = parse_time(text, zone)
     except ValueError as error:
-        fail(f"{option}: {error}")
+        fail(f"{option}: {error}{other_forms}")
+    offset = re.search(r"\d[ Tt]+[\d:.]+ ?([-/]\d[\d:]*)\s*$", text)
+    if offset and parse_time(text[: offset.start(1)], zone) != at:
+        typer.echo(
+            f"warning: {option}: {offset[1]} is read as an offset from UTC, not as the end of a range, so this is "
+            f"{datetime.fromtimestamp(at, zone):%F %R %Z}",
+            err=True,
+        )
+    return at
+
+
+def parse_planned_time(option: str, text: str, zone: tzinfo, now: float, after: float) -> float:
+    """Parse a time that may also be ``now``, ``tomorrow 2am``, or the first ``sun 02:00`` that follows ``after``."""
+    if text.strip().lower() == "now":
+        return now
+    text = re.sub(
+        r"(?i)(?<!\S)(0?[1-9]|1[0-2])(?:[:.](\d\d))? ?([ap])m\b",
+        lambda clock: f"{int(clock[1]) % 12 + 12 * (clock[3] in 'pP')}:{clock[2] or '00'}",
+        text,
+    )
+    for days, word in enumerate(("today", "tomorrow")):
+        text = re.sub(rf"(?i)^{word},? ", f"{datetime.fromtimestamp(now, zone) + timedelta(days):%F} ", text)
+    other_forms = ", or else now, 02:00, 'tomorrow 02:00' or 'sun 02:00'"
+    return next_occurrence(text, zone, after) or parse_time_option(option, text, zone, other_forms)
 
 
 def parse_duration_option(option: str, text: str, unit: str = "") -> float:

@@ -20,7 +20,7 @@ def _parse_positive_seconds(value: Any) -> float:
 
 
 def _parse_reminder(value: Any) -> float:
-    if value is False or str(value).lower() == "off":
+    if str(value).lower() in ("off", "no", "false", "never"):
         return 0.0
     try:
         return parse_seconds(value)

@@ -2,7 +2,9 @@
 
 import re
 from collections.abc import Iterator
+from http import HTTPStatus
 
+from canary.web.conditions import TYPOGRAPHIC_QUOTES
 from canary.web.shorthand import is_quoted_status
 from cfa.config import CfaConfig
 from fivenines_core.io.validation_errors import locate, written_key
@@ -13,14 +15,26 @@ MAX_BARE_TIMEOUT_SECONDS = 120
 MIN_INTERVAL_MS = 100
 _STATUS_LIST = re.compile(r"[1-5](\d\d|xx)(\s*(,|\bor\b|\|)\s*[1-5](\d\d|xx))+")
 _TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")
+_STATUS_LINE = re.compile(r"(?i)(?:HTTP(?:/[\d.]+)? |status:? )?([1-5]\d\d)[ (-]*([a-z -]*)\)?")
+_STATUS_PHRASES = {str(status.value): status.phrase.lower() for status in HTTPStatus}
+_VARIABLE_AS_HOST = re.compile(r"https?://[\w.-]*\$[^{@][^@]*")
+_POSSIBLE_LOGIN = re.compile(r"https?://(?!localhost:)[A-Za-z][\w.-]*:\d*[/?#][^=@]*[^/=@]@[A-Za-z]")
+_NULLABLE_KEYS = {"json", "form", "expect", "expect_json", "options"}
 _FREE_TEXT_KEYS = {"headers", "form", "options", "env", "labels", "lacks", "talk", "apprise"}
 
 
 def mistakes(tree: Node) -> Iterator[str]:
-    """Yield an error for several URLs in one value, as in lines without dashes, and for a secret in the file."""
+    """Yield an error for each value that would be misread, and for a secret in the file."""
     for path, leaf in tree.leaves():
         if _TWO_URLS.match(leaf.text()) and not _is_free_text(path):
             yield leaf.message(path, "several URLs in one value; write a list, with a dash before each URL")
+        if _VARIABLE_AS_HOST.fullmatch(leaf.text()) and not _is_free_text(path):
+            yield leaf.message(path, "a host name has no $; for a variable, write ${NAME}")
+        if leaf.plain and not leaf.text() and leaf.filled is None and not _NULLABLE_KEYS.isdisjoint(path[2:-1]):
+            yield leaf.message(
+                path[:-1],  # the key may be the end of a password
+                "a key has no value; write a blank after each colon, quotes around a value with a comma, or null",
+            )
         if _is_written_secret(path, leaf):
             yield leaf.message(
                 path, "this address is a secret: write it to a file of its own and name that, or write ${NAME}"
@@ -32,11 +46,8 @@ def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
     for path, leaf in tree.leaves():
         if path[0] in ("services", "defaults") and not _is_free_text(path) and (doubt := _doubt(path[-1], leaf)):
             yield leaf.message(path, doubt)
-        if [key for key in path[2:] if isinstance(key, str)][-1:] == ["expect"] and _is_quoted_status(tree, path, leaf):
-            yield leaf.message(path, "this is read as a status; remove the quotes, or for a text write expect_body")
-        if path[-1] == "expect" and leaf.plain and _STATUS_LIST.fullmatch(leaf.text()):
-            statuses = ", ".join(re.findall(r"[1-5][0-9x]{2}", leaf.text()))
-            yield leaf.message(path, f"this is read as a text of the body; for statuses write status: [{statuses}]")
+        if doubt := _setting_doubt(tree, path, leaf):
+            yield leaf.message(path, doubt)
     yield from _unreachable_latency_limits(tree, cfa)
 
 
@@ -45,9 +56,32 @@ def _is_written_secret(path: KeyPath, leaf: Node) -> bool:
     return is_destination and "://" in leaf.text() and leaf.filled is None and path[-1] != "url_file"
 
 
-def _is_quoted_status(tree: Node, path: KeyPath, leaf: Node) -> bool:
-    if leaf.plain or leaf.filled or not is_quoted_status(leaf.text()):
-        return False
+def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
+    text, setting = leaf.text(), next(key for key in reversed(path) if isinstance(key, str))
+    if setting in ("expect", "expect_body", "lacks") and leaf.plain and text.startswith(TYPOGRAPHIC_QUOTES):
+        return 'the typographic quotes are part of this text; write straight ones: "…"'
+    if setting == "notify" and leaf.is_null and not _is_free_text(path):
+        return "it is empty, so it notifies nobody; add a destination, or remove it"
+    if setting == "time_zone" and re.fullmatch(r"(?i)etc/gmt[-+][1-9]\d?", text):
+        return "in such a name, + means behind UTC and - ahead of it; write a city, such as Europe/Berlin"
+    if setting == "json" and leaf.plain and re.match(r"\w+[:=](?!//)", text):
+        return "this is sent as one text; for keys and values, write a colon and a blank after each key"
+    return _status_doubt(tree, path, leaf) if setting == "expect" and "expect" in path[2:][-2:] else None
+
+
+def _status_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
+    text = leaf.text()
+    if not (leaf.plain or leaf.filled) and is_quoted_status(text) and _lacks_http_status(tree, path):
+        return "this is read as a status; remove the quotes, or for a text write expect_body"
+    line = None if text.isdigit() else _STATUS_LINE.fullmatch(text)
+    is_line = line and line[2].lower() in ("", _STATUS_PHRASES.get(line[1])) and _lacks_http_status(tree, path)
+    if is_line or (leaf.plain and _STATUS_LIST.fullmatch(text)):
+        statuses = ", ".join(re.findall(r"[1-5][0-9x]{2}", text))
+        return f"this is read as a text of the body; for statuses write status: [{statuses}]"
+    return None
+
+
+def _lacks_http_status(tree: Node, path: KeyPath) -> bool:
     check = locate(path[: -1 if path[-1] == "expect" else -2], tree)[1].mapping()
     url = written_key("url", check)
     is_http = url is not None and str(check[url].value).startswith(("http", "/"))
@@ -64,6 +98,8 @@ def _doubt(key: str | int, leaf: Node) -> str | None:
         return f"{text} means milliseconds, a heavy load on the service; for minutes write {match[1]}m"
     if re.fullmatch(r"\w+://\S+\s+", text):
         return "this URL ends with a blank, which is sent as part of it; remove it, or write %20"
+    if _POSSIBLE_LOGIN.match(text):
+        return "this @ is read as part of the path; write it as %40, or for a login use username and password_file"
     return _bare_number_doubt(key, text)
 
 

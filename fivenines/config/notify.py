@@ -100,4 +100,9 @@ class Notice(BaseModel):
         return destination
 
 
-Notices = Annotated[tuple[Notice, ...], BeforeValidator(as_list, json_schema_input_type=Notice | list[Notice])]
+Notices = Annotated[
+    tuple[Notice, ...],
+    BeforeValidator(
+        lambda value: [] if value is None else as_list(value), json_schema_input_type=Notice | list[Notice]
+    ),
+]

@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 from yarl import URL
 
 from canary.kinds.registry import expand_shorthand
+from canary.web.conditions import TYPOGRAPHIC_QUOTES
+from canary.web.urls import validate_url
 
 _SCHEME = re.compile(r"([a-z][a-z0-9+.-]*)://", re.IGNORECASE)
 
@@ -21,6 +23,8 @@ def candidate_urls(typed: str) -> tuple[str, ...]:
     Without a scheme these are https and http; http comes first for localhost and IP addresses.
     """
     text = typed.strip()
+    if text.startswith((*TYPOGRAPHIC_QUOTES, '"', "'")) or text.endswith((*TYPOGRAPHIC_QUOTES, '"')):
+        raise ValueError("the quote marks became part of the address; remove them, or type straight quotes")
     scheme_match = _SCHEME.match(text)
     if "${" in text:  # it is written to the file as it is
         return (text if scheme_match or _SCHEME.match(os.path.expandvars(text)) else f"https://{text}",)
@@ -37,6 +41,7 @@ def candidate_urls(typed: str) -> tuple[str, ...]:
         raise ValueError(f"{text}: not an address ({error}); write it like https://shop.example/health") from error
     if url.user is not None or url.password is not None:
         raise ValueError(f"{url.host}: no user name in the address: give the check a username and a password_file")
+    validate_url(f"https://{rest}")
     if scheme_match:
         schemes: tuple[str, ...] = (scheme_match[1].lower(),)
     else:

@@ -118,6 +118,8 @@ def _unknown_key_message(location: KeyPath, parent: SchemaShape) -> str:
     key = str(location[-1])
     if location[:1] == ("services",) and len(location) == 3 and key in parent.keys:
         return "this is a setting of one check; move it into an entry of checks"
+    if location[:1] == ("services",) and re.fullmatch("(?i)(en|dis)abled?|paused?|active|skip", key):
+        return "no such key; to pause a service, comment it out, or mute it with 'fivenines silence add'"
     return f"no such key{_suggest_key(key, parent.keys_of(location))}"
 
 

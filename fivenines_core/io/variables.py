@@ -108,10 +108,11 @@ def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[s
             warnings.append(f"{name} is not set, so {match[0]} stays as written; set it, or write ${match[0]}")
         elif environ.get(name) == "":
             warnings.append(f"{name} is set but empty; if that is meant, write ${{{name}:-}}")
-    bare = (
-        name for name in re.findall(r"(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written) if name in environ and not is_command
-    )
-    return warnings + [f"${name} stays as written; for the variable, write ${{{name}}}" for name in bare]
+    for match in () if is_command else re.finditer(r"(\w)?(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written):
+        if match[2] in environ or not match[1]:
+            name = match[2] if match[2] in environ or "_" in match[2] else "NAME"  # it may be a password
+            warnings.append(f"${name} stays as written; for the variable, write ${{{name}}}")
+    return warnings
 
 
 def is_literal(path: KeyPath) -> bool:

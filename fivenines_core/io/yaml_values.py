@@ -28,7 +28,8 @@ class SchemaShape:
     """The types and keys that a schema allows at one position in a file, across all its alternatives.
 
     ``setting`` is the nearest enclosing key that the schema names. For a duration, ``per_second`` is the number of the
-    setting's units in a second (1000 for ``_ms``); otherwise it is None.
+    setting's units in a second (1000 for ``_ms``); otherwise it is None. If only certain texts are allowed, ``words``
+    has them by their lower case.
     """
 
     def __init__(self, schemas: Iterable[Schema] = (), definitions: Schema | None = None, setting: str = "") -> None:
@@ -39,6 +40,9 @@ class SchemaShape:
         self.keys = frozenset(key for choice in self._choices for key in choice.get("properties", ()))
         self.per_second = _units_per_second(setting) if "number" in self.types else None
         self.is_ratio = any(map(_is_ratio, self._choices))
+        texts = [choice for choice in self._choices if choice.get("type") == "string"]
+        words = [word for choice in texts for word in choice.get("enum", [choice.get("const")])]
+        self.words: dict[str, str] = {word.lower(): word for word in words} if all(words) else {}
 
     def _flatten_choices(self, schemas: Iterable[Schema]) -> Iterator[Schema]:
         for schema in schemas:
@@ -82,6 +86,8 @@ def values_of(node: Node, shape: SchemaShape) -> Any:
         return [values_of(child, shape.child(0)) for child in node.value]
     if node.is_null:
         return None
+    if word := shape.words.get(node.value.lower()):
+        return word
     if shape.types - {"array", "object"} == {"string"}:
         return node.value if shape.setting.startswith(_NON_PATH_SETTINGS) else expand_home(node.value)
     with suppress(ValueError):

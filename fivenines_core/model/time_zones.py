@@ -13,10 +13,10 @@ def canonical_time_zone(name: str) -> str:
     known, typed = _zones(), name.strip().replace(" ", "_").casefold()
     if typed in known:
         return known[typed]
-    cities = {zone.rpartition("/")[2]: zone for zone in sorted(known, reverse=True) if not zone.startswith("etc/")}
-    spellings = cities | {zone: zone for zone in known}
+    places = [zone for zone in sorted(known, reverse=True) if "/" in zone and not zone.startswith("etc/")]
+    spellings = {zone.rpartition("/")[2]: zone for zone in places} | {zone: zone for zone in places}
     close = get_close_matches(typed, spellings, n=1, cutoff=0.8)
-    suggestion = known[spellings[close[0]]] if close else "Europe/Berlin"
+    suggestion = known[spellings[close[0]]] if close else "Europe/Berlin, after a city in the zone"
     raise ValueError(f"there is no time zone {name!r}; write a name such as {suggestion}")
 
 
