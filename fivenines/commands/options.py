@@ -8,7 +8,6 @@ from typing import Annotated
 
 import typer
 
-from collector.config.gateway import ListenAddress
 from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
@@ -17,6 +16,7 @@ from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
 from fivenines_core.io.validation_errors import format_error_list
+from fivenines_core.model.listening import ListenAddress
 
 # Most commands import these from here.
 __all__ = [

@@ -90,7 +90,6 @@ class Supervisor:
                 stdout=log,
                 stderr=log,
                 pass_fds=(self._pipe_read,),
-                env=_child_environment(),
                 start_new_session=True,  # the supervisor, not the terminal, handles Ctrl-C
             )
         self._spawn_task(self._restart_on_exit(child, child.process))
@@ -239,9 +238,3 @@ def _signal(child: ChildProcess, number: int) -> None:
     if child.running and child.process is not None:
         with contextlib.suppress(ProcessLookupError):
             child.process.send_signal(number)
-
-
-def _child_environment() -> dict[str, str]:
-    """Return our environment without proxy variables: components use loopback, and probes must be direct."""
-    proxies = {"http_proxy", "https_proxy", "all_proxy"}
-    return {name: value for name, value in os.environ.items() if name.lower() not in proxies}
