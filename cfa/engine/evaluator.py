@@ -198,11 +198,11 @@ class Evaluator(EvaluatorState):
         events += self.checks.resolve(incident_id, reason, self.at)
         events += self.fleet.resolve(incident_id, reason, self.at)
         events += self.jobs.resolve(incident_id, reason, self.at)
-        for key in [key for key, incident in self.rule_incidents.open.items() if incident.id == incident_id]:
+        for key, ticket in [(key, each) for key, each in self.rule_incidents.open.items() if each.id == incident_id]:
             events += self.rule_incidents.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
-                if detector.key == key:
-                    detector.mark_resolved()
+                if key.startswith(detector.key):
+                    detector.mark_resolved(ticket)
         return events + [
             event
             for detector in self.counter_detectors
@@ -425,6 +425,9 @@ class Evaluator(EvaluatorState):
         self, detector: StalledArchiveDetector | EndpointTicketDetector[Any]
     ) -> list[IncidentEvent]:
         """Evaluate a simple detector (archive, refused canaries, certificates, replicas) and return its events."""
+        if isinstance(detector, EndpointTicketDetector):
+            detections = detector.evaluate(self.at, self.rule_incidents.open)
+            return [event for key, each in detections.items() for event in self.rule_incidents.record(each, key)]
         detection = detector.evaluate(self.at, self.rule_incidents.open.get(detector.key))
         return self.rule_incidents.record(detection) if detection else []
 

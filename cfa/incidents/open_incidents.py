@@ -14,20 +14,21 @@ MAX_CLOSED_KEPT = 40
 
 
 class OpenIncidents:
-    """At most one open incident per detection key (one key per detector), plus the most recently closed ones."""
+    """At most one open incident per key, by default its detector's, plus the most recently closed ones."""
 
     def __init__(self) -> None:
         self.open: dict[str, Incident] = {}
         self.closed: list[Incident] = []
 
-    def record(self, detection: Detection) -> list[IncidentEvent]:
+    def record(self, detection: Detection, key: str | None = None) -> list[IncidentEvent]:
         """Apply a detection and return the resulting events; there are none if it changes nothing."""
-        old = self.open.get(detection.key)
+        key = key or detection.key
+        old = self.open.get(key)
         _, events = apply_detection(old, AlarmState.OK if old is None else AlarmState.ALARM, detection)
         for event in events:
-            self.open[detection.key] = event.incident
+            self.open[key] = event.incident
         if events and events[-1].incident.state == "closed":
-            self.closed = [*self.closed[1 - MAX_CLOSED_KEPT :], self.open.pop(detection.key)]
+            self.closed = [*self.closed[1 - MAX_CLOSED_KEPT :], self.open.pop(key)]
         return events
 
     def state(self) -> dict[str, Any]:

@@ -7,11 +7,12 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, CertificateExpiryDetector
+from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, CertificateExpiryDetector, CertificateWarning
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
+from tests.cfa.checks.story import Story
 from tests.cfa.on_call import messages
 from tests.cfa.services import failure, series
 from tests.cfa.world import START
@@ -67,19 +68,40 @@ def test_it_is_one_ticket_from_the_first_warning_to_the_renewal_and_the_service_
     assert (closed.event, messages([opened, closed])) == ("closed", [])
 
 
-def test_a_second_certificate_is_news_of_the_same_ticket_and_a_closed_one_stays_closed() -> None:
-    judgement = Evaluator(CfaConfig())
-    (opened,) = judgement.step(answered(0, ends=ENDS))
-    (more,) = judgement.step(answered(1, ends=ENDS, check="mail-tls", service="mail"))
-    assert (more.event, more.incident.id, more.incident.blast_radius.tables) == (
-        "updated",
-        opened.incident.id,
-        ("mail", "shop"),
-    )
-    (fewer,) = renewed(judgement, 2)
-    assert "shop" not in fewer.incident.summary
-    assert [one.event for one in judgement._resolve(opened.incident.id)] == ["closed"]
-    assert judgement.step(answered(160, ends=ENDS, check="mail-tls", service="mail")) == []
+def test_a_services_second_certificate_is_news_of_its_ticket_and_a_closed_one_stays_closed() -> None:
+    evaluator = Evaluator(CfaConfig())
+    (opened,) = evaluator.step(answered(0, ends=ENDS))
+    (other,) = evaluator.step(answered(0, ends=ENDS, check="mail-tls", service="mail"))
+    (more,) = evaluator.step(answered(1, ends=ENDS, check="cart-tls"))
+    assert (other.event, more.event, more.incident.id) == ("opened", "updated", opened.incident.id)
+    (fewer,) = renewed(evaluator, 2)
+    assert fewer.incident.blast_radius.endpoints == ("cart-tls",)
+    assert [one.event for one in evaluator._resolve(opened.incident.id)] == ["closed"]
+    assert evaluator.step(answered(160, ends=ENDS, check="cart-tls")) == []
+
+
+def test_each_team_hears_only_of_its_own_service_and_not_while_that_is_muted() -> None:
+    names = ("shop", "mail", "blog")
+    hooks = [{"name": n, "kind": "webhook", "url": f"http://{n}.test/", "severities": ["ticket"]} for n in names]
+    routes = [{"tables": [name], "to": [name]} for name in names]
+    story = Story({name: {} for name in names}, cfa={"destinations": hooks, "routes": routes})
+    story.maintain("blog", 3_600)
+    story.deliver("az1", [answered(0, ends=ENDS, check=name, service=name).readings[0] for name in names])
+    story.restart()
+    story.run(160, lambda probe: False if probe.service == "shop" else None, step=4)
+    heard = [[(sent.incident.state, *sent.incident.blast_radius.tables) for sent in story.to(name)] for name in names]
+    assert heard == [[("open", "shop"), ("closed", "shop")], [("open", "mail")], []]
+
+
+def test_a_shared_ticket_of_an_earlier_release_keeps_its_services(monkeypatch) -> None:
+    evaluator, mail = Evaluator(CfaConfig()), {"check": "mail-tls", "service": "mail"}
+    with monkeypatch.context() as earlier:
+        earlier.setattr(CertificateWarning, "owner", "")
+        opened, _ = certificate_events(evaluator, [answered(0, ends=ENDS), answered(1, ends=ENDS, **mail)])
+    evaluator = Evaluator.restore(CfaConfig(), evaluator.snapshot())
+    events = renewed(evaluator, 2) + renewed(evaluator, 160, **mail)
+    assert [event.event for event in events] == ["updated", "closed"]
+    assert {event.incident.id for event in events} == {opened.incident.id}
 
 
 def test_a_check_that_is_asked_no_more_keeps_no_ticket_open() -> None:
@@ -108,3 +130,9 @@ def test_addresses_with_different_certificates_do_not_update_the_ticket_in_turn(
     (update,) = certificate_events(evaluator, (answered(at, ends=later) for at in range(300, 1000, 30)))
     assert update.event == "updated"
     assert later in update.incident.summary
+
+
+def test_a_check_that_moves_to_another_service_is_not_renewed() -> None:
+    entries = [answered(0, ends=ENDS), answered(1, ends=ENDS, service="mail")]
+    _, closed, opened = certificate_events(Evaluator(CfaConfig()), entries)
+    assert (closed.reason, opened.incident.scope) == ("no_recent_results", {"service": "mail"})

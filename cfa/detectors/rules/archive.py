@@ -117,7 +117,7 @@ class StalledArchiveDetector:
             if self.dismissed.get(report.node) not in ("page", self._severity([report])[0])
         ]
 
-    def mark_resolved(self) -> None:
+    def mark_resolved(self, _incident: Incident) -> None:
         """Dismiss the currently unhealthy nodes after a manual close, until one crosses a threshold again."""
         self.dismissed = {
             report.node: self._severity([report])[0] for report in self.reports.values() if report.since is not None

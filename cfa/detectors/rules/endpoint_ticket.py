@@ -1,10 +1,11 @@
 """Base class for detectors that report one kind of canary warning, such as an expiring certificate (pure).
 
-All endpoints with that warning share a single ticket, which is an incident that does not page. An endpoint stays in the
+The endpoints of one owner share a ticket, which is an incident that does not page. An endpoint stays in the
 ticket until it has recovered at every location that warned, those warnings expire or an operator resolves the ticket.
 A ticket from which a warning has expired does not close as a recovery.
 """
 
+from collections.abc import Mapping
 from typing import Any, ClassVar, Generic, TypeVar
 
 import msgspec
@@ -25,12 +26,17 @@ class EndpointWarning(msgspec.Struct):
     since: float
     at: float
 
+    @property
+    def owner(self) -> str:
+        """The service whose own ticket has this warning, or nothing if all share one."""
+        return ""
+
 
 T = TypeVar("T", bound=EndpointWarning)
 
 
 class EndpointTicketDetector(Generic[T]):
-    """A detector that opens, updates and closes one ticket from the current warnings of all endpoints.
+    """A detector that opens, updates and closes tickets from the current warnings of all endpoints.
 
     A subclass fills ``warnings`` (by endpoint, then by location), implements :meth:`_details` and sets the class attributes. ``key`` identifies the
     detector. ``reason`` and ``over`` are the reason codes for opening and for closing the ticket, and ``kind`` is the
@@ -54,8 +60,8 @@ class EndpointTicketDetector(Generic[T]):
             if 3 * check.interval_seconds > self.forget_seconds
         }
         self.warnings: dict[str, dict[str, T]] = {}
-        self._has_lapsed = False
-        """True if a warning was dropped without a good result since the ticket opened."""
+        self._lapsed: set[str] = set()
+        """The owners of the warnings that were dropped without a good result since their ticket opened."""
         self.dismissed: set[str] = set()
         """The endpoints that an operator resolved by hand, which are ignored until they recover."""
 
@@ -67,7 +73,9 @@ class EndpointTicketDetector(Generic[T]):
         return by_location.get(location)
 
     def _warn(self, endpoint: str, location: str, warning: T) -> None:
-        self.warnings.setdefault(endpoint, {})[location] = warning
+        by_location = self.warnings.setdefault(endpoint, {})
+        self._lapsed |= {by_location.get(location, warning).owner} - {warning.owner}  # a move is no recovery
+        by_location[location] = warning
 
     def _drop_warning(self, endpoint: str, location: str) -> None:
         del self.warnings[endpoint][location]
@@ -82,22 +90,30 @@ class EndpointTicketDetector(Generic[T]):
                 self._lapse(endpoint, location)
 
     def _lapse(self, endpoint: str, location: str) -> None:
-        self._has_lapsed |= endpoint not in self.dismissed
+        if endpoint not in self.dismissed:
+            self._lapsed.add(self.warnings[endpoint][location].owner)
         self._drop_warning(endpoint, location)
 
-    def evaluate(self, at: float, old: Incident | None) -> Detection | None:
-        """Return a detection if the ticket should open, change or close; ``old`` is the open incident."""
-        active: dict[str, dict[str, T]] = {}
+    def evaluate(self, at: float, incidents: Mapping[str, Incident]) -> dict[str, Detection]:
+        """Return the detections for tickets that open, change or close, by their key among the open ``incidents``."""
+        tickets = {key: each for key, each in incidents.items() if key.startswith(self.key)}
+        # An owner stays with its open ticket, which may have its former name or come from an earlier release.
+        keys = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
+        active: dict[str, dict[str, dict[str, T]]] = {key: {} for key in tickets}
         for endpoint, by_location in sorted(self.warnings.items()):
             for location, warning in sorted(by_location.items()):
                 if at - warning.at >= self._lifetimes.get(endpoint, self.forget_seconds):
                     self._lapse(endpoint, location)
                 elif at - warning.since >= self.settle_seconds and endpoint not in self.dismissed:
-                    active.setdefault(endpoint, {})[location] = warning
-        self._has_lapsed &= old is not None
-        if not active:
-            reason = NO_RECENT_RESULTS if self._has_lapsed else self.over
-            return Detection(AlarmSignal.CLEAR, reason, at, key=self.key) if old is not None else None
+                    key = keys.get(warning.owner, self.key + warning.owner)
+                    active.setdefault(key, {}).setdefault(endpoint, {})[location] = warning
+        self._lapsed.intersection_update(keys)
+        return {key: found for key, own in active.items() if (found := self._detect(own, tickets.get(key), at))}
+
+    def _detect(self, active: dict[str, dict[str, T]], old: Incident | None, at: float) -> Detection | None:
+        if old is not None and not active:
+            reason = NO_RECENT_RESULTS if self._lapsed & _owners(old) else self.over
+            return Detection(AlarmSignal.CLEAR, reason, at, key=self.key)
         details = self._details(active)
         if old is None:
             return Detection(AlarmSignal.TICKET, self.reason, at, details, self.key)
@@ -108,17 +124,23 @@ class EndpointTicketDetector(Generic[T]):
         """Return the ticket's scope, summary and other details for these warnings."""
         raise NotImplementedError
 
-    def mark_resolved(self) -> None:
-        """Dismiss the current warnings after a manual close, until an endpoint recovers and then warns again."""
-        self.dismissed = set(self.warnings)
+    def mark_resolved(self, ticket: Incident) -> None:
+        """Dismiss a ticket's warnings after a manual close, until an endpoint recovers and then warns again."""
+        owners = _owners(ticket)
+        self.dismissed |= {name for name, own in self.warnings.items() if any(w.owner in owners for w in own.values())}
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return {"by_location": self.warnings, "answered": sorted(self.dismissed), "lapsed": self._has_lapsed}
+        return {"by_location": self.warnings, "answered": sorted(self.dismissed), "lapsed_of": sorted(self._lapsed)}
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         older = state.get("said", state.get("refused", {}))  # "refused" up to version 7, "said" up to version 11
         saved = state.get("by_location") or {name: {UNKNOWN_LOCATION: warning} for name, warning in older.items()}
         self.warnings = msgspec.convert(saved, dict[str, dict[str, self.kind]])  # type: ignore[name-defined]
-        self.dismissed, self._has_lapsed = set(state.get("answered", ())), state.get("lapsed", False)
+        self.dismissed = set(state.get("answered", ()))
+        self._lapsed = set(state.get("lapsed_of", [""] if state.get("lapsed") else []))
+
+
+def _owners(ticket: Incident) -> set[str]:
+    return {"", *ticket.blast_radius.tables}

@@ -25,9 +25,14 @@ class CertificateWarning(EndpointWarning):
     next_ends: str | None = None
     """A certificate that expires later, if one was reported since then."""
 
+    @property
+    def owner(self) -> str:
+        """Each service has its own ticket, so that its routes and silences apply."""
+        return self.service
+
 
 class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
-    """Keeps one ticket for all checks that succeed but warn of an expiring certificate."""
+    """Keeps a ticket for each service whose checks succeed but warn of an expiring certificate."""
 
     key, reason, over = "expiring_certificates", "certificate_expires_soon", "certificate_renewed"
     forget_seconds, kind = 86_400.0, CertificateWarning
