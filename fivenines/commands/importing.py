@@ -25,7 +25,8 @@ from fivenines_core.model.plain_text import one_line
 _WITHOUT_VARIABLES = Purpose(needs=())
 _NOTHING_FOUND = (
     "fivenines import: no checks found. It reads a Gatus configuration, a blackbox.yml together with its "
-    "prometheus.yml or Probe resources, and an .upptimerc.yml."
+    "prometheus.yml or Probe resources, an .upptimerc.yml, Uptime Kuma's kuma.db or JSON backup, and a list or CSV "
+    "file of URLs. To add a few by hand: fivenines watch URL..."
 )
 
 
@@ -39,7 +40,7 @@ def import_checks(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Show what would be added, and write nothing.")] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Add the checks of Gatus, blackbox_exporter or Upptime to fivenines.yaml.
+    """Add the checks of Gatus, blackbox_exporter, Upptime, Uptime Kuma or a list of URLs to fivenines.yaml.
 
     Each check is listed as same, changed or left out, with the reason. Nothing is probed, and what the file has already
     is kept. Secrets go to the folder secrets beside the file. Exit status 1 if a file cannot be read, or if every
@@ -49,7 +50,7 @@ def import_checks(
 
     Example: fivenines import blackbox.yml prometheus.yml --dry-run
 
-    Example: fivenines import .upptimerc.yml --json
+    Example: fivenines import kuma.db --json
     """
     config = config or default_file() or DEFAULT_FILES[0]
     text, existing = _read_existing(config)

@@ -1,17 +1,29 @@
 """The files that ``fivenines import`` reads, and the secret files that it writes (shell)."""
 
+import json
 import os
+import re
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from fnmatch import fnmatch
 from itertools import count
 from pathlib import Path, PurePosixPath
 
-from fivenines.importing.model import Secret
+from fivenines.importing.model import Secret, Settings
 from fivenines.importing.texts import service_name
 from fivenines_core.io.text_file import read_text_file
 
 _SUFFIXES = (".yaml", ".yml")
+_BINARY_FORMATS = {
+    rb"PK\x03\x04": "a spreadsheet, document or ZIP archive; save the sheet as CSV, or unpack the archive",
+    rb"\xd0\xcf\x11\xe0": "an Excel or Word file; save its URLs as CSV",
+    rb"\x1f\x8b|BZh\d|\xfd7zXZ|\x28\xb5\x2f\xfd|7z\xbc|.{257}ustar[ \0]": "an archive; unpack it first",
+    rb"%PDF": "a PDF document; copy its URLs into a text file",
+    rb"\x89PNG|\xff\xd8\xff|GIF8": "an image; write its URLs into a text file",
+    rb"\x37\x7f\x06|\x18\xe2\x2d\0": "a companion of an SQLite database; leave it there, and name only the database",
+    rb".*\0{7}|[^\0]*[\1-\6][^\0]*\Z|(?!\xff\xfe|\xfe\xff)[^\0]{2}.*\0": "a binary file; export its URLs as CSV",
+}
+"""By a pattern for their first bytes."""
 
 
 class SourceFiles:
@@ -22,12 +34,22 @@ class SourceFiles:
         self._spellings: dict[Path, str] = {}
         self.named = [self._spelling(path) for path in paths if not path.is_dir()]
         self._in_folders = [file for path in paths if path.is_dir() for file in _walk(path)]
-        sources = (file for file in self._in_folders if file.suffix in _SUFFIXES)
+        sources = (file for file in self._in_folders if file.suffix in _SUFFIXES or file.name == "kuma.db")
         self.found = [self._spelling(file) for file in sources if file.resolve() != output.resolve()]
 
     def read(self, file: str) -> str:
-        """Return a file's text. Raises ``ValueError``."""
-        return read_text_file(Path(file))
+        """Return a file's text; for Uptime Kuma's database, that of a JSON backup. Raises ``ValueError``."""
+        path, start = Path(file), b""
+        with suppress(OSError):  # reported below
+            if path.is_file():  # a pipe can be read only once
+                with path.open("rb") as opened:
+                    start = opened.read(512)
+        if start.startswith(b"SQLite format 3\0"):
+            return json.dumps(_read_kuma_database(path), default=repr)
+        for pattern, kind in _BINARY_FORMATS.items():
+            if re.match(pattern, start, re.DOTALL):
+                raise ValueError(f"{file} is {kind}")
+        return read_text_file(path)
 
     def find(self, pattern: str, near: str) -> list[str]:
         """Return the files for a path that may be one inside a container: those that match its longest end."""
@@ -48,6 +70,31 @@ class SourceFiles:
     def _spelling(self, path: Path) -> str:
         """Return one name for all paths to a file, so that it is read once."""
         return self._spellings.setdefault(path.resolve(), str(path))
+
+
+def _read_kuma_database(path: Path) -> Settings:
+    """Return the monitors and notifications, including those that are still in the write-ahead log."""
+    import sqlite3  # noqa: PLC0415 -- other commands do not need it
+
+    lacks_log = not Path(f"{path.resolve()}-wal").exists()
+    uri = f"{path.resolve().as_uri()}?mode=ro&immutable={lacks_log:d}"  # or else SQLite would create a log
+    try:
+        with closing(sqlite3.connect(uri, uri=True)) as database:
+            database.row_factory = sqlite3.Row
+            database.execute("BEGIN")
+            tables = {row["name"] for row in database.execute("SELECT name FROM sqlite_master WHERE type = 'table'")}
+            monitors, notifications, links = (
+                list(map(dict, database.execute(f"SELECT * FROM {table}"))) if table in tables else []  # noqa: S608
+                for table in ("monitor", "notification", "monitor_notification")
+            )
+    except sqlite3.Error as error:
+        remedy = f"stop its program, and import a copy of it and of {path.name}-wal"
+        raise ValueError(f"{path} is an SQLite database that cannot be read ({error}); {remedy}") from error
+    if not monitors or not {"id", "maxretries"} <= monitors[0].keys():
+        raise ValueError(f"{path} is an SQLite database without monitors of Uptime Kuma; is {path.name}-wal missing?")
+    for row in monitors:
+        row["notificationIDList"] = {link["notification_id"]: True for link in links if link["monitor_id"] == row["id"]}
+    return {"monitorList": monitors, "notificationList": notifications, "lacksLog": lacks_log}
 
 
 def _walk(folder: Path) -> Iterator[Path]:

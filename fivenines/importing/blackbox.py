@@ -12,9 +12,9 @@ from fivenines.importing.documents import Files, Section, children, has_key, map
 from fivenines.importing.model import Destination, Entry, Findings
 from fivenines.importing.prometheus_jobs import Target, find_targets, is_other_exporter
 from fivenines.importing.prometheus_rules import Rule, apply_rules, read_rules
+from fivenines.importing.requests import address_label, with_scheme
 from fivenines.importing.texts import duration_text, service_name
 from fivenines_core.io.yaml_node import Node
-from fivenines_core.model.masking import without_secrets
 
 TIMEOUT_OFFSET_SECONDS = 0.5
 """blackbox_exporter leaves itself this much of the scrape's timeout."""
@@ -29,6 +29,8 @@ _STOCK_MODULES = parse_source(
     "blackbox_exporter's own blackbox.yml",
 )[0].mapping()
 _DEFAULT_VALUE = re.compile(r"(\$\{\w+):?[-=]")
+_SHELL_VARIABLE = re.compile(r"\$([A-Z_][A-Z0-9_]*)\b")
+"""As in a template for envsubst. Lower-case names, such as OData's ``$filter``, are part of the URL."""
 
 
 def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], findings: Findings) -> None:
@@ -62,11 +64,7 @@ def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, s
 
 
 def _label(target: Target) -> str:
-    """Return a name for the target that holds no secret."""
-    if not target.address:
-        return f"job {target.job}"
-    address = re.sub(r"^\w+://([^/@]*@)?|[?#].*", "", target.address)
-    return without_secrets(f"x://{address}").removeprefix("x://").rstrip("/")
+    return address_label(target.address) if target.address else f"job {target.job}"
 
 
 def _module(entry: Entry, target: Target, modules: list[tuple[str, Node]]) -> Node:
@@ -83,6 +81,10 @@ def _module(entry: Entry, target: Target, modules: list[tuple[str, Node]]) -> No
 def _translate(entry: Entry, target: Target, module: Section, rules: Sequence[Rule], files: Files) -> None:
     prober, parameters = module.text("prober"), dict(target.parameters)
     address = _DEFAULT_VALUE.sub(r"\1:-", target.address)
+    entry.changes += [f"${name} is taken to be a variable" for name in _SHELL_VARIABLE.findall(address)]
+    address = _SHELL_VARIABLE.sub(r"${\1}", address)
+    if with_scheme(address) == address and address.startswith("${") and prober == "http":
+        entry.notes.append("the variable that begins its URL must include http:// or https://")
     module.ignore("http", *_PROBERS)  # only the prober's own section counts
     if prober == "http":
         check = http_check(entry, module.section(prober), address, files, parameters.pop("hostname", ""))

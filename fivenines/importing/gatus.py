@@ -9,7 +9,7 @@ from fivenines.importing.gatus_alerts import Alerting
 from fivenines.importing.gatus_conditions import json_path
 from fivenines.importing.gatus_endpoint import translate_endpoint
 from fivenines.importing.model import Destination, Entry, Findings, Settings
-from fivenines.importing.requests import secret_setting
+from fivenines.importing.requests import heartbeat_settings
 from fivenines.importing.texts import duration_text, service_name
 from fivenines_core.io.yaml_node import Node
 
@@ -132,17 +132,12 @@ def _heartbeat(entry: Entry, endpoint: Section, setup: _Setup) -> None:
     if not interval:
         raise ValueError("it has no heartbeat.interval; add one, since a heartbeat needs a schedule, and import again")
     token = endpoint.text("token")
-    if token in setup.tokens or not re.fullmatch(r"[\w-]{16,128}|.*\$\{.*", token, re.ASCII):
-        variable = re.sub(r"\W", "_", f"PING_TOKEN_{entry.service}").upper()
-        entry.notes.append(f"a ping URL needs a long token of its own; set {variable} to `openssl rand -hex 16`")
-        token = f"${{{variable}}}"
+    grace = min(max(interval / 10, 10), 3600)
+    entry.settings["heartbeat"] = heartbeat_settings(entry, "" if token in setup.tokens else token, interval, grace)
     setup.tokens.add(token)
-    entry.notes.append("the job must now request /ping/TOKEN on the console's port, or /ping/TOKEN/fail")
     setup.alerting.apply(entry, endpoint, interval)
     if entry.settings.pop("page_after", "0s") != "0s":
         entry.notes.append("the first missed or failed run pages, whatever the failure-threshold")
-    schedule = {"every": duration_text(interval), "grace": duration_text(min(max(interval / 10, 10), 3600))}
-    entry.settings["heartbeat"] = schedule | secret_setting("token", token, f"{entry.service}-token")
 
 
 def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:

@@ -62,16 +62,21 @@ class Alerting:
         section.ignore("default-alert", "overrides", "group", *_APPEARANCE)
         destination = Destination("gatus", kind, origin(settings))
         with destination.translating():
-            if kind not in _PROVIDERS:
-                raise ValueError("fivenines has no such destination; add a webhook or an Apprise URL to notify")
-            destination.notify = _PROVIDERS[kind](section, kind)
-            destination.changes += section.leftovers()
-            if "apprise" in destination.notify:
-                destination.notes.append("it needs the optional library Apprise: python -m pip install apprise")
-            if "url" in destination.notify.get("apprise", ()) and _spells_out_a_secret(section):
-                destination.notes.append("its URL has a variable, so its key stays in the file; make that one too")
+            translate_provider(destination, kind, section)
         identity = [leaf.text() for keys, leaf in settings.leaves() if keys[0] not in ("group", *_APPEARANCE)]
         return self._known.setdefault(repr((kind, identity)), destination)
+
+
+def translate_provider(destination: Destination, kind: str, section: Section) -> None:
+    """Give ``destination`` the settings of a provider. Raises ``ValueError``."""
+    if kind not in _PROVIDERS:
+        raise ValueError("fivenines has no such destination; add a webhook or an Apprise URL to notify")
+    destination.notify = _PROVIDERS[kind](section, kind)
+    destination.changes += section.leftovers()
+    if "apprise" in destination.notify:
+        destination.notes.append("it needs the optional library Apprise: python -m pip install apprise")
+    if "url" in destination.notify.get("apprise", ()) and _spells_out_a_secret(section):
+        destination.notes.append("its URL has a variable, so its key stays in the file; make that one too")
 
 
 def _overlay(base: Node | None, top: Node | None) -> Node:
@@ -87,7 +92,7 @@ def _spells_out_a_secret(section: Section) -> bool:
 
 def _required(section: Section, key: str) -> str:
     if not (value := section.text(key).strip()):
-        raise ValueError(f"it has no {key}, so Gatus sends nothing")
+        raise ValueError(f"it has no {key}, so nothing can be sent")
     return value
 
 

@@ -1,6 +1,5 @@
 """Turn the conditions of one Gatus endpoint into the expectations of a check (pure)."""
 
-import json
 import re
 from collections.abc import Sequence
 from dataclasses import replace
@@ -9,7 +8,14 @@ from fivenines.importing.gatus_conditions import Condition, json_path, number, p
 from fivenines.importing.model import Entry, Settings
 from fivenines.importing.patterns import escape, from_glob
 from fivenines.importing.requests import CERTIFICATE_NOTE
-from fivenines.importing.texts import ALL_STATUSES, certificate_days, has_variable, one_or_list, status_setting
+from fivenines.importing.texts import (
+    ALL_STATUSES,
+    certificate_days,
+    has_variable,
+    json_spellings,
+    one_or_list,
+    status_setting,
+)
 
 _RCODES = ("NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED")
 _JOINED = re.compile(r" (&&|\|\|) (?=(?:len\(|has\()?\[[A-Z_]+\])")
@@ -27,7 +33,7 @@ class Expectations:
     def __init__(self, entry: Entry, kind: str, texts: Sequence[str], record_type: str) -> None:
         """Translate the conditions ``texts``. Raises ``ValueError`` if no check can stand for them."""
         self._entry, self._kind, self._record_type = entry, kind, record_type
-        self._statuses = set(ALL_STATUSES)
+        self._statuses = _candidate_statuses(texts)
         self._rcodes = list(_RCODES)
         self._lists: dict[str, list[str]] = {}
         self._settings: Settings = {}
@@ -62,7 +68,7 @@ class Expectations:
     def _parse(self, text: str) -> list[Condition]:
         """Parse one condition. Gatus has no ``&&`` and ``||``; they are read as their author meant them."""
         pieces = _JOINED.split(text)
-        parsed = [parse_condition(piece) for piece in pieces[::2]]
+        parsed = [parse_condition(piece) or self._parse_unspaced(piece) for piece in pieces[::2]]
         conditions, joiners = [condition for condition in parsed if condition], set(pieces[1::2])
         if joiners == {"||"} and all(parsed):
             conditions = _alternatives(conditions)
@@ -72,6 +78,11 @@ class Expectations:
         if joiners:
             self._entry.changes.append(f"Gatus has no {joiners.pop()} and misreads {text}; it is imported as meant")
         return conditions
+
+    def _parse_unspaced(self, text: str) -> Condition | None:
+        if condition := parse_condition(re.sub(r"\s*([=!<>]=|[<>])(?!=)\s*", r" \1 ", text, count=1)):
+            self._entry.changes.append(f"Gatus needs spaces around the operator in {text}; it is imported as meant")
+        return condition
 
     def _translate(self, condition: Condition) -> bool:
         """Add the settings for one condition; return False if there are none."""
@@ -92,6 +103,8 @@ class Expectations:
             case "RESPONSE_TIME", _ if condition.operator in ("<", "<=") and whole_number(condition.value) > 0:
                 self.max_seconds = min(self.max_seconds, whole_number(condition.value) / 1000)
                 self._entry.notes.append("a limit on [RESPONSE_TIME] became within, which also counts connecting")
+                if self._kind == "http":
+                    self._entry.changes.append(f"{condition.text} now includes the body; Gatus stops at the headers")
             case "CERTIFICATE_EXPIRATION", "http" | "tls" | "starttls" if condition.operator in (">", ">="):
                 self._certificate(condition)
             case "IP", _ if condition.operator == "==" and re.fullmatch(r"[0-9a-fA-F.:]+", condition.value):
@@ -172,7 +185,7 @@ class Expectations:
             self._entry.changes.append(f"{condition.text} now compares a text; Gatus also prints lists and objects")
         if has_variable(condition.value):
             self._entry.changes.append(f"{condition.text} now compares a text; for a number, remove the quote marks")
-        spellings = [spelling for option in condition.options for spelling in _spellings(option)]
+        spellings = [spelling for option in condition.options for spelling in json_spellings(option)]
         if condition.function:
             spellings = [spelling for spelling in spellings if spelling.isdigit()]
         if len(spellings) == 1:
@@ -218,11 +231,18 @@ class Expectations:
         self._lists.setdefault(key, []).append(value)
 
 
+def _candidate_statuses(texts: Sequence[str]) -> set[int]:
+    """Return the standard statuses, and those above 599 that a condition asks for by number."""
+    named = " ".join(text for text in texts if "[STATUS]" in text and "==" in text)
+    return {*ALL_STATUSES, *map(int, re.findall(r"\b[6-9]\d\d\b", named))}
+
+
 def _alternatives(conditions: list[Condition]) -> list[Condition]:
     """Join ``X == a || X == b`` into ``X == any(a, b)``; return nothing for any other alternatives."""
     first = conditions[0]
     if first.placeholder == "STATUS" and all(other.placeholder == "STATUS" for other in conditions):
-        options = [str(code) for code in ALL_STATUSES if any(other.holds(str(code)) for other in conditions)]
+        codes = sorted(_candidate_statuses([other.text for other in conditions]))
+        options = [str(code) for code in codes if any(other.holds(str(code)) for other in conditions)]
     elif all(
         replace(other, text="", value="") == replace(first, text="", value="", operator="==") for other in conditions
     ):
@@ -240,12 +260,3 @@ def _whole(condition: Condition, start: str, end: str) -> str:
         return from_glob(condition.glob, start, end)
     options = "|".join(map(escape, condition.options))
     return f"{start}(?:{options}){end}" if len(condition.options) > 1 else f"{start}{options}{end}"
-
-
-def _spellings(value: str) -> list[str]:
-    """Return the JSON values that equal ``value`` for Gatus, which compares them as text."""
-    if re.fullmatch(r"true|false|\[\]|\{\}|-?(0|[1-9][0-9]*)(\.[0-9]*[1-9])?", value):
-        return [value, f'"{value}"']
-    if re.fullmatch(r"[A-Za-z][A-Za-z_]*", value) and value.lower() not in ("null", "none", "true", "false"):
-        return [value]
-    return [json.dumps(value, ensure_ascii=False)]

@@ -1,12 +1,12 @@
-"""Build the parts of an HTTP check that all sources share, and keep logins out of the file (pure)."""
+"""Build the parts of a check that all sources share, and keep logins out of the file (pure)."""
 
 import re
 from collections.abc import Mapping
 from urllib.parse import unquote
 
 from fivenines.importing.model import Entry, Secret, Settings
-from fivenines.importing.texts import has_variable
-from fivenines_core.model.masking import SECRET_NAME
+from fivenines.importing.texts import duration_text, has_variable
+from fivenines_core.model.masking import SECRET_NAME, without_secrets
 
 METHOD_KEYS = ("get", "head", "options", "post", "put", "patch", "delete")
 CERTIFICATE_NOTE = "a certificate within its min_days opens a ticket, and does not count as an outage"
@@ -19,10 +19,9 @@ def secret_setting(key: str, value: str, name: str) -> Settings:
 
 
 def http_request(service: str, method: str, url: str, headers: Mapping[str, str], body: str = "") -> Settings:
-    """Return a request in shorthand. Raises ``ValueError`` for a method that fivenines does not send."""
-    if method.lower() not in METHOD_KEYS:
-        raise ValueError(f"fivenines does not send the method {method}")
-    check: Settings = {method.lower(): _USER_INFO.sub("", url, count=1)}
+    """Return a request in shorthand."""
+    target = _USER_INFO.sub("", url, count=1)
+    check: Settings = {method.lower(): target} if method.lower() in METHOD_KEYS else {"url": target, "method": method}
     for name, value in headers.items():
         if SECRET_NAME.search(name) and value.strip() and not has_variable(value):
             secret = Secret(f"{service}-{name}", value.replace("$${", "${"))
@@ -57,6 +56,32 @@ def proxy_settings(service: str, url: str) -> Settings:
         password = Secret(f"{service}-proxy-password", unquote(login[2]))
         return {"proxy": url.replace(login[0], f"{login[1]}@", 1), "proxy_password_file": password}
     return {"proxy": url}
+
+
+def database_check(service: str, url: str) -> Settings:
+    """Return a check of a URL, with the password from its login or its parameters in a file."""
+    for pattern in (r"(://[^:/@]*):([^/]+)(?=@)", r"([?&])password=([^&]+)&?"):
+        if (match := re.search(pattern, url)) and not has_variable(match[2]):
+            rest = url.replace(match[0], match[1], 1).replace("://@", "://").rstrip("?&")
+            return {"url": rest} | secret_setting("password", unquote(match[2]), f"{service}-password")
+    return {"url": url}
+
+
+def heartbeat_settings(entry: Entry, token: str, interval: float, grace: float) -> Settings:
+    """Return a heartbeat. A variable replaces a token that is too short for a ping URL."""
+    if not re.fullmatch(r"[\w-]{16,128}|.*\$\{.*", token, re.ASCII):
+        variable = re.sub(r"\W", "_", f"PING_TOKEN_{entry.service}").upper()
+        entry.notes.append(f"a ping URL needs a long token of its own; set {variable} to `openssl rand -hex 16`")
+        token = f"${{{variable}}}"
+    entry.notes.append("the job must now request /ping/TOKEN on the console's port, or /ping/TOKEN/fail")
+    schedule = {"every": duration_text(interval), "grace": duration_text(grace)}
+    return schedule | secret_setting("token", token, f"{entry.service}-token")
+
+
+def address_label(url: str) -> str:
+    """Return a name for the target that holds no secret."""
+    address = re.sub(r"^\w+://([^/]*@)?|[?#].*", "", url)
+    return without_secrets(f"x://{address}").removeprefix("x://").rstrip("/")
 
 
 def with_scheme(target: str) -> str:

@@ -1,13 +1,24 @@
 """Recognise each tool's configuration by its content, and read it (pure)."""
 
+import re
 from collections.abc import Mapping, Sequence
 
 from fivenines.importing.blackbox import import_blackbox
 from fivenines.importing.documents import SOURCE_KEYS, Files, children, has_key, mappings, parse_source
 from fivenines.importing.gatus import import_gatus
+from fivenines.importing.kuma import import_kuma
 from fivenines.importing.model import Findings
 from fivenines.importing.upptime import import_upptime
+from fivenines.importing.url_list import read_url_list
 from fivenines_core.io.yaml_node import Node
+
+_OTHER_FORMATS = {
+    r"\s*<[!?]?[\w-]+[\s>]": "HTML or XML",
+    r"\{\\rtf": "rich text",
+    r'\s*(\{|\[\s*[{"\]])': "JSON",
+    r"(?s).*^(CREATE TABLE|INSERT INTO) ": "an SQL dump",
+    r"#!": "a script",
+}
 
 
 def read_sources(named: Sequence[str], found: Sequence[str], files: Files, environ: Mapping[str, str]) -> Findings:
@@ -21,14 +32,16 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
     for file in queue:
         try:
             text = files.read(file)
-            if not (is_source := SOURCE_KEYS.search(text)) and file not in named:
-                continue
-            in_file = list(mappings(parse_source(text, file), findings.problems))
+            in_file = []
+            if text.lstrip().startswith("{") and '"monitorList"' in text:
+                import_kuma(text, file, findings)
+            elif SOURCE_KEYS.search(text):
+                in_file = list(mappings(parse_source(text, file), findings.problems))
+            elif file in named:
+                in_file = _read_other(text, file, findings)
         except ValueError as error:
             findings.problems.append(str(error))
             continue
-        if not is_source:
-            findings.notes.append(f"{file} does not look like a file of Gatus, blackbox_exporter or Upptime")
         nodes += in_file
         for pattern in _references(in_file):
             queue += [other for other in files.find(pattern, file) if other not in queue]
@@ -36,6 +49,21 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
     import_blackbox(nodes, files, environ, findings)
     import_upptime(nodes, environ, findings)
     return findings
+
+
+def _read_other(text: str, file: str, findings: Findings) -> list[Node]:
+    """Import a list of URLs, or say what else the file is. Return its mappings, which other files may need."""
+    kind = next((name for form, name in _OTHER_FORMATS.items() if re.match(form, text, re.MULTILINE)), "")
+    if not kind and not file.endswith((".yaml", ".yml")):
+        if entries := read_url_list(text, file):
+            findings.entries += entries
+            return []
+        kind = "YAML" if re.search(r"(?m)^[\w-]+:\s*\n[ -]", text) else "text without a list of URLs"
+    kind = (kind or "YAML") if text.strip() else "empty"
+    if kind not in ("JSON", "YAML"):
+        raise ValueError(f"{file} is {kind}; save the URLs as a plain list or a CSV file")
+    findings.notes.append(f"{file} is {kind}, but does not look like a file of a tool that the import knows")
+    return list(mappings(parse_source(text, file), findings.problems))
 
 
 def _references(nodes: Sequence[Node]) -> list[str]:

@@ -1,6 +1,7 @@
 """Names, durations, statuses and variables, as ``fivenines.yaml`` spells them (pure)."""
 
 import hashlib
+import json
 import re
 import unicodedata
 from collections.abc import Callable, Collection, Iterator
@@ -64,6 +65,15 @@ def status_setting(codes: Collection[int]) -> Any:
         else:
             parts.append(f"{first // 100}xx" if first % 100 == 0 and len(rest) == 99 else f"{first}-{rest[-1]}")
     return parts[0] if len(parts) == 1 else parts
+
+
+def json_spellings(value: str) -> list[str]:
+    """Return the JSON values that equal ``value`` for a tool that compares them as text."""
+    if re.fullmatch(r"true|false|\[\]|\{\}|-?(0|[1-9][0-9]*)(\.[0-9]*[1-9])?", value):
+        return [value, f'"{value}"']
+    if re.fullmatch(r"[A-Za-z][A-Za-z_]*", value) and value.lower() not in ("null", "none", "true", "false"):
+        return [value]
+    return [json.dumps(value, ensure_ascii=False)]
 
 
 def one_or_list(values: list[Any]) -> Any:

@@ -218,3 +218,9 @@ def test_what_the_file_does_to_a_check_is_reported():
     report = imported(gatus(endpoint("lax"), endpoint("strict"), endpoint("own", client={"insecure": True}), port))
     assert statuses(report) == {"lax": "changed", "strict": "changed", "own": "same", "port": "same"}
     assert ("status" in reasons(report["checks"][0]), "verify" in reasons(report["checks"][1])) == (True, True)
+
+
+def test_a_shell_variable_in_a_prometheus_target_is_named():
+    targets = {"staticConfig": {"static": ["https://$SHOP/$metadata"]}}
+    report = imported({"probe.yaml": {"kind": "Probe", "spec": {"targets": targets}}})
+    assert (report["variables"], "https://${SHOP}/$metadata" in report["yaml"]) == (["SHOP"], True)

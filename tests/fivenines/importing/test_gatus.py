@@ -91,7 +91,9 @@ def test_a_condition_accepts_what_gatus_accepts(condition, healthy, broken):
         ([OK, "[BODY].tags == [a b]"], "lists and objects", {"tags": "[a b]"}, {"tags": []}),
         ([OK, "[CERTIFICATE_EXPIRATION] > 7d"], "reads 7d as 0", 200, 500),
         ([OK, "[DOMAIN_EXPIRATION] > 720h"], "[DOMAIN_EXPIRATION] > 720h is not imported", 200, 500),
-        ([OK, "[STATUS]==200"], "is not imported", 200, 500),
+        (["[STATUS]==200"], "spaces around", 200, 500),
+        (["[STATUS] == 200 || [STATUS] == 999"], "no ||", 999, 500),
+        ([OK, "[RESPONSE_TIME] < 2000"], "includes the body", 200, 500),
     ],
 )
 def test_a_mistake_or_difference_is_reported(conditions, reason, healthy, broken):
@@ -137,7 +139,7 @@ def test_a_certificate_condition_is_neither_turned_off_nor_weakened(limits, days
 
 def test_client_settings_outside_client_are_ignored_as_in_gatus():
     check = one(OK, "[RESPONSE_TIME] < 20000", timeout="3s", insecure=True)
-    assert check["status"] == "same"
+    assert reasons(check) == "[RESPONSE_TIME] < 20000 now includes the body; Gatus stops at the headers"
     assert sum("outside client" in note for note in check["notes"]) == 2
     assert services()["a"] == {"get": "https://a.example/", "follow": True, "every": "1m", "within": "10s"}
 

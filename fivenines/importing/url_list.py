@@ -1,0 +1,116 @@
+"""Import a list of URLs, or a CSV file with a column of them (pure)."""
+
+import csv
+import io
+import re
+from collections.abc import Iterator
+from itertools import zip_longest
+from typing import NamedTuple
+
+from fivenines.importing.model import Entry
+from fivenines.importing.requests import address_label, database_check, http_request
+from fivenines.importing.texts import literal, service_name
+
+_URL_HEADINGS = (r"(\w+[ _-]?)?ur[li]s?(\W.*)?", r"(web ?)?(site|address|link|target|endpoint|host|hostname|domain)s?")
+"""The likelier comes first."""
+_NAME_HEADING = re.compile(r"(\w+[ _-])?name|title|service|site|monitor")
+_URL = re.compile(r"""(?i)\b[a-z][a-z0-9+]{1,15}://[^\s<>"“”]+""")
+_HOST = re.compile(r"(([\w-]+\.)+[^\W\d_][\w-]+|\d+(\.\d+){3}|localhost)(:\d+)?([/?]\S*)?")
+_DECORATION = " \t\"'“”\u2018\u2019`<>,;|"
+
+
+class _Row(NamedTuple):
+    """An address with its name, and the row's other values by their heading."""
+
+    line: int
+    address: str
+    name: str
+    others: dict[str, str]
+
+
+def read_url_list(text: str, file: str) -> list[Entry]:
+    """Return an entry for each row, or none if the text is no such list. Raises ``ValueError``."""
+    text = re.sub(r"[\u200b\ufeff\x1a]", "", re.sub(r"\r\n?", "\n", text))
+    try:
+        tables = [_cells(text, delimiter) for delimiter in ",;\t|"]
+    except csv.Error as error:
+        raise ValueError(f"{file} is not a list of URLs: {error}") from error
+    table = max(tables, key=lambda lines: sum(len(cells) > 1 for cells in lines.values()))
+    rows = list(_below_heading(table))
+    if not rows:
+        if not file.lower().endswith((".csv", ".tsv")):  # a comma may be part of a URL
+            table = _cells(re.sub(r'[,;|](?= |"|\w+://)', "\t", text), "\t")
+        rows = list(_without_heading(table))
+        if sum(bool(row.address) for row in rows) * 2 < len(rows):
+            return []
+    return [_entry(row, file) for row in rows]
+
+
+def _cells(text: str, delimiter: str) -> dict[int, list[str]]:
+    """Return the cells of each row by its line, without empty rows and comments."""
+    text = re.sub(r"(?m)^[ \t]*(#(?![,;\t])|//|```|sep=).*", "", text)
+    reader = csv.reader(io.StringIO(text), delimiter=delimiter, skipinitialspace=True)
+    rows = ((reader.line_num, row) for row in reader if re.search(r"\w", "".join(row)))
+    return {line: [cell.strip() for cell in row] for line, row in rows}
+
+
+def _below_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
+    """Yield the rows, if one before the first address names the column of URLs."""
+    headings: list[str] = []
+    column, has_begun = 0, False
+    for line, cells in table.items():
+        names = [" ".join(cell.lower().split()) for cell in cells]
+        has_begun = has_begun or any(_URL.search(cell) or _HOST.fullmatch(cell) for cell in cells)
+        found = [index for form in _URL_HEADINGS for index, name in enumerate(names) if re.fullmatch(form, name)]
+        if found and not has_begun:
+            headings, column = names, found[0]
+        elif headings and names != headings:
+            pairs = list(zip_longest(headings, cells, fillvalue=""))
+            address = pairs.pop(column)[1].strip(_DECORATION)
+            others = {heading or "without a heading": cell for heading, cell in pairs if cell}
+            name = others.pop(next(filter(_NAME_HEADING.fullmatch, others), ""), "")
+            yield _Row(line, address, name, others)
+
+
+def _without_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
+    """Yield every address. The first other text in its row is its name."""
+    for line, cells in table.items():
+        plain = [re.sub(r"\[(.*?)\]\((\S+)\)", r"\1 \2", cell) for cell in cells]  # a link in Markdown
+        plain = [re.sub(r"^([-*•]|\d+[.)])\s+|\s+#\s.*", "", cell).strip(_DECORATION) for cell in plain]
+        addresses = _URL.findall(" ".join(plain)) or list(filter(_HOST.fullmatch, plain))
+        texts = (_URL.sub("", cell).strip(_DECORATION + ":-") for cell in plain if cell not in addresses)
+        name, *rest = list(filter(None, texts)) or [""]
+        others = {"without a heading": rest[0]} if rest else {}
+        for address in dict.fromkeys(addresses or [""]):
+            yield _Row(line, address.strip(_DECORATION), name if address else "", others)
+
+
+def _entry(row: _Row, file: str) -> Entry:
+    entry = Entry("list", row.name or f"line {row.line}", f"{file}:{row.line}")
+    with entry.translating():
+        url, others = row.address, dict(row.others)
+        if any("\n" in cell and _URL.search(cell) for cell in (url, row.name, *others.values())):
+            entry.changes.append("a cell has several lines with a URL among them; check that its quote mark is closed")
+        kind = others.pop("type", "http")
+        if not re.match(r"(?i)http", kind):
+            if not _URL.fullmatch(url):
+                raise ValueError(f"its type is {kind}; write it as a URL, such as tcp://HOST:PORT or icmp://HOST")
+            entry.changes.append(f"its type, {kind}, is not imported")
+        if _HOST.fullmatch(url):
+            url = f"https://{url}"
+            entry.changes.append("it has no scheme, so https:// is assumed")
+        if not _URL.fullmatch(url):
+            raise ValueError("it has no URL such as https://shop.example/health")
+        if re.search(r"[,;|]", url):
+            entry.notes.append("a comma, semicolon or bar is taken to be part of its URL")
+        entry.name = row.name or address_label(url)
+        entry.service = service_name(entry.name)
+        if row.name not in ("", entry.service):
+            entry.settings["title"] = literal(row.name)
+        if url.lower().startswith("http"):
+            entry.checks = [http_request(entry.service, "GET", url, {}) | {"follow": True}]
+            entry.notes.append("redirects are followed, and the last status must be 200")
+        else:
+            entry.checks = [database_check(entry.service, url)]
+        entry.changes += [f"the column {heading} is not imported" for heading in others]
+    return entry
