@@ -30,7 +30,12 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
     """
     if entry.vantage is not Vantage.CANARY:
         return set()
-    return {
+    forbidden = {  # these have a ticket, and waiting for them would never end
+        (entry.zone, each.endpoint, each.operation.value, each.connection.value)
+        for each in entry.unobserved
+        if each.reason == "ping_not_permitted"
+    }
+    return forbidden | {
         (reading.series.zone, reading.series.endpoint, reading.series.operation.value, reading.series.connection.value)
         for reading in entry.readings
         if reading.series.endpoint is not None and reading.series.connection is not None

@@ -25,7 +25,7 @@ from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
-from fivenines_core.wire.series import FeedEntry
+from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.shell_world import (
     FakeCollector,
     Receiver,
@@ -314,6 +314,14 @@ def test_a_stack_is_ready_when_the_cells_asked_every_second_have_answered_not_ot
     assert len(responding_cells(one)) == 1
     assert responding_cells(one, rare_operations={series.operation.value}) == set()
     assert responding_cells(dataclasses.replace(one, readings=(confirming,))) == set()
+
+
+@pytest.mark.parametrize(("reason", "counts"), [("ping_not_permitted", True), ("late", False)])
+def test_readiness_does_not_wait_for_a_forbidden_ping(reason, counts):
+    one = entry(1)
+    cell = {name: getattr(one.readings[0].series, name) for name in ("endpoint", "connection", "operation")}
+    missed = dataclasses.replace(one, readings=(), unobserved=(Unobserved(**cell, at=1, count=1, reason=reason),))
+    assert responding_cells(missed) == (responding_cells(one) if counts else set())
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from fivenines.embedded.config_files import check_problems, find_problems
 from tests.canary.kinds.connecting import attempts, check_of, probe, reason, serving
 
 
-class NewCheck(ServerCheck):
+class _NewCheck(ServerCheck):
     schemes, example = ("new",), "new://HOST"
 
     kind: Literal["new"] = "new"
@@ -29,19 +29,19 @@ class NewCheck(ServerCheck):
 
 @pytest.mark.parametrize(("url", "target"), [("new://a/", "a:123"), ("new://[::1]:9", "[::1]:9")])
 def test_a_url_gives_the_host_and_port(url, target):
-    assert NewCheck(**NewCheck.expand({"name": "it", "url": url})).target == target
+    assert _NewCheck(**_NewCheck.expand({"name": "it", "url": url})).target == target
 
 
 @pytest.mark.parametrize("url", ["new://", "new://a:0", "new://me@a", "new://a/b", "new://a?b"])
 def test_no_part_of_a_url_is_ignored(url):
     with pytest.raises(ValueError, match="write new://HOST"):
-        NewCheck.expand({"url": url})
+        _NewCheck.expand({"url": url})
 
 
 @pytest.mark.parametrize("first", ["", "resolve", "connect"])
 def test_a_silent_server_is_no_dns_or_connection_timeout(first):
     with serving(lambda _: None) as port:
-        (trace,) = asyncio.run(attempts(NewCheck(name="it", host="127.0.0.1", port=port, first=first)))
+        (trace,) = asyncio.run(attempts(_NewCheck(name="it", host="127.0.0.1", port=port, first=first)))
     assert reason(trace) == "deadline"
 
 
