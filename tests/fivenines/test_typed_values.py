@@ -41,7 +41,6 @@ def service(settings: str) -> Config:
         ("url: 'https://me:12/ss@shop.test/'", "no user name"),
         ("method: GET /", "one method"),
         ("enabled: false", "to pause"),
-        ("status: 301, follow: on", "never match"),
         ("status: 100", "never match"),
         ("expect: [204, ok]", "never match"),
         ("expect: no errors, lacks: error", "never match"),
@@ -155,3 +154,8 @@ def test_an_offset_is_no_time_zone():
 def test_quote_marks_around_an_address_are_named():
     with pytest.raises(ValueError, match="quote marks"):
         candidate_urls("“https://shop.test/”")
+
+
+def test_a_check_cannot_both_follow_and_expect_a_redirect():
+    with pytest.raises(ConfigError, match="never match"):
+        parse("services: {shop: [{url: http://shop.test/, status: 301, follow: on}]}", "a.yaml")
