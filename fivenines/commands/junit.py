@@ -1,4 +1,4 @@
-"""Format test results as JUnit XML, which CI servers display (pure)."""
+"""Format test results as JUnit XML, which CI servers display (shell)."""
 
 from collections.abc import Sequence
 from typing import NamedTuple

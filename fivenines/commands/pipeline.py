@@ -9,8 +9,9 @@ from typing import Annotated
 
 import typer
 
-from canary.config import CanaryConfig, EndpointConfig
+from canary.config import EndpointConfig
 from canary.kinds.kind import Kind
+from canary.kinds.registry import CanarySection
 from fivenines.commands.check_results import FAILS, OK, SETUP, WARNING, CheckResult
 from fivenines.commands.check_table import check_tables
 from fivenines.commands.junit import SKIPPED, Case, junit_xml
@@ -68,11 +69,11 @@ def _service_of(target: Kind | EndpointConfig) -> str:
     return target.service or target.name
 
 
-def _targets(canary: CanaryConfig) -> list[Kind | EndpointConfig]:
+def _targets(canary: CanarySection) -> list[Kind | EndpointConfig]:
     return [*canary.checks, *canary.endpoints]
 
 
-def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanaryConfig, list[Case]]:
+def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySection, list[Case]]:
     """Return the configuration, the part to test and what is skipped. Only that part's variables must be set."""
     outline = load_config_or_exit(path, purpose=Purpose(needs=()))
     owners, tree = list(map(_service_of, _targets(outline.canary))), outline.origin.tree
@@ -103,7 +104,7 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanaryConf
     return config, here, skipped
 
 
-async def run_until_passing(config: Config, chosen: CanaryConfig, wait_seconds: float) -> PreflightResults:
+async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds: float) -> PreflightResults:
     """Return the latest results once each check has passed, one cannot run, or ``wait_seconds`` are over."""
     now = asyncio.get_running_loop().time
     deadline, write_at, report_at = now() + wait_seconds, now(), now()
@@ -131,7 +132,7 @@ async def run_until_passing(config: Config, chosen: CanaryConfig, wait_seconds: 
         await asyncio.sleep(min(RETRY_SECONDS, left))
 
 
-def _cases(results: PreflightResults, chosen: CanaryConfig) -> Iterator[Case]:
+def _cases(results: PreflightResults, chosen: CanarySection) -> Iterator[Case]:
     for result in results.checks:
         name = f"{result.check.name} at {result.address}" if result.address else result.check.name
         yield Case(_service_of(result.check), name, result.label, result.problem, result.total_ms / 1000)
