@@ -10,7 +10,8 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, model_validator
 
-from cfa.config.destinations import Destination, SmtpConfig, is_loopback
+from cfa.config.destinations import Destination, SmtpConfig
+from fivenines_core.model.listening import is_loopback
 
 SMTPS_PORT = 465
 _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
