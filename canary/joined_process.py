@@ -34,6 +34,7 @@ def permissions_of(membership: Membership, folder: JoinedFolder) -> Permissions:
         commands=membership.commands,
         python_modules=membership.python_modules,
         any_command=membership.any_command,
+        secrets=membership.secrets,
         private_paths=(folder.path, *token_files),
     )
 

@@ -7,21 +7,16 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 
 from canary.config import CanaryConfig
+from fivenines_core.model.settings import Reload, fields_with
 
 Apply = Callable[[CanaryConfig], None]
-
-STARTUP_SETTINGS = {
-    *("zones", "hosts_per_zone", "spool"),
-    *("collectors", "collector_token_file", "collector_tls", "jetstream"),
-    *("admin_host", "admin_ports", "peers", "admin_token_file", "read_token_file"),
-}
-"""The settings of a canary's hosts, of their links to the collectors, and of the admin servers."""
 
 
 def needs_restart(old: CanaryConfig, new: CanaryConfig) -> bool:
     """Return True if a canary that runs with ``old`` cannot change to ``new`` in place."""
     toggles_confirmations = bool(old.confirm_probes_per_minute) != bool(new.confirm_probes_per_minute)
-    return toggles_confirmations or any(getattr(old, name) != getattr(new, name) for name in STARTUP_SETTINGS)
+    fixed = (*fields_with(CanaryConfig, Reload.RESTARTS_CANARY), *fields_with(CanaryConfig, Reload.REFUSED))
+    return toggles_confirmations or any(getattr(old, name) != getattr(new, name) for name in fixed)
 
 
 class LiveConfig:

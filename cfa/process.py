@@ -52,7 +52,7 @@ from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.notification import LOG
-from cfa.people.links import KINDS, LinkSigner
+from cfa.people.links import LinkSigner
 from cfa.reports.weekly import ScheduledReports
 from cfa.services.live import LiveUptime
 from fivenines_core.io.client_tls import collector_tls
@@ -218,7 +218,7 @@ async def build(
 
 
 async def _build_signer(config: CfaConfig, store: StateStore) -> LinkSigner:
-    names = {name for name, each in destinations_by_name(config.destinations).items() if each.kind in KINDS}
+    names = {name for name, each in destinations_by_name(config.destinations).items() if each.traits.reader == "people"}
     return LinkSigner(await store.run(store.signing_key), names)
 
 

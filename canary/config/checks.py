@@ -11,6 +11,7 @@ from canary.config.connection import IpSettings
 from canary.config.json_path import parse_path
 from canary.config.locations import LocationChoice
 from canary.config.names import format_address, host_and_port, is_address
+from fivenines_core.model.settings import Holds, Inherited, NeededBy, Public
 
 
 def _validate_pattern(text: str) -> str:
@@ -58,19 +59,19 @@ Address = Annotated[str, AfterValidator(_normalize_address)]
 class Check(LocationChoice):
     """Settings common to all kinds of check."""
 
-    name: str = Field(
+    name: Annotated[Public, NeededBy.INVENTORY] = Field(
         min_length=1,
         max_length=64,
         pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$",
         description="The name of the check, which must be unique.",
     )
-    service: str | None = Field(
+    service: Annotated[Public | None, NeededBy.INVENTORY] = Field(
         None, max_length=64, description="The service that this check belongs to. Defaults to the check's name."
     )
-    cadence_seconds: float | None = Field(
+    cadence_seconds: Annotated[float | None, NeededBy.INVENTORY, Inherited.IF_EMPTY] = Field(
         None, gt=0, description="The time between probes. Defaults to canary.cadence_seconds."
     )
-    deadline_seconds: float | None = Field(
+    deadline_seconds: Annotated[float | None, NeededBy.INVENTORY, Inherited.IF_EMPTY] = Field(
         None, gt=0, description="The timeout of one attempt. Defaults to canary.deadline_seconds."
     )
     retries: int | None = Field(
@@ -110,7 +111,7 @@ class Check(LocationChoice):
 class AddressedCheck(IpSettings, Check):
     """A check of a target that may have several addresses."""
 
-    addresses: tuple[Address, ...] = Field(
+    addresses: Annotated[tuple[Address, ...], Holds.PUBLIC, NeededBy.INVENTORY, Inherited.IF_EMPTY] = Field(
         (), description="The addresses (IP or IP:port) to probe in rotation. If empty, the host name is resolved."
     )
 

@@ -5,13 +5,13 @@ Each class extends the one before it. A kind of check inherits the last one that
 
 from dataclasses import dataclass, field
 from functools import lru_cache
-from pathlib import Path
 from typing import Annotated, Literal, Self
 from urllib.parse import unquote, urlsplit
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
 from canary.config.names import HostName, to_ascii_name
+from fivenines_core.model.settings import CaFile, CertificateFile, Inherited, KeyFile, NeededBy, TokenFile
 
 IpChoice = Literal[4, 6, "prefer-4", "prefer-6"]
 _IP_SPELLINGS = {f"{prefix}{version}": version for prefix in ("", "v", "ip", "ipv") for version in (4, 6)}
@@ -62,7 +62,7 @@ class IpSettings(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    ip: Annotated[IpChoice, BeforeValidator(_normalize_ip)] | None = Field(
+    ip: Annotated[IpChoice, BeforeValidator(_normalize_ip), NeededBy.PROBES, Inherited.IF_NOT_WRITTEN] | None = Field(
         None,
         description="The IP version to use: only 4 or 6, or prefer-4 or prefer-6, which use the other version if "
         "the name has no such address. By default, all addresses that this machine can reach are probed in rotation.",
@@ -72,12 +72,14 @@ class IpSettings(BaseModel):
 class ProxySettings(IpSettings):
     """The route of a TCP connection."""
 
-    proxy: Annotated[str, AfterValidator(_validate_proxy)] | None = Field(
+    proxy: Annotated[str, AfterValidator(_validate_proxy), NeededBy.PROBES, Inherited.IF_NOT_WRITTEN] | None = Field(
         None,
         repr=False,
         description="The proxy to connect through: http://, socks5:// or socks5h://, then [USER[:PASSWORD]@]HOST:PORT.",
     )
-    proxy_password_file: Path | None = Field(None, description="The file with the password of the proxy's user.")
+    proxy_password_file: Annotated[TokenFile | None, NeededBy.PROBES] = Field(
+        None, description="The file with the password of the proxy's user."
+    )
 
     @model_validator(mode="after")
     def _check_proxy_login(self) -> Self:
@@ -90,19 +92,23 @@ class ProxySettings(IpSettings):
 class ConnectionSettings(ProxySettings):
     """The route of a TCP connection, and its TLS."""
 
-    verify: bool = Field(True, description="If false, any certificate is accepted.")
-    ca_file: Path | None = Field(
+    verify: Annotated[bool, Inherited.IF_NOT_WRITTEN] = Field(
+        True, description="If false, any certificate is accepted."
+    )
+    ca_file: Annotated[CaFile | None, Inherited.IF_EMPTY] = Field(
         None, description="The CA file that verifies the server's certificate. Defaults to the system's CAs."
     )
-    certificate_file: Path | None = Field(None, description="The client certificate, if the server requires one.")
-    key_file: Path | None = Field(
+    certificate_file: CertificateFile | None = Field(
+        None, description="The client certificate, if the server requires one."
+    )
+    key_file: KeyFile | None = Field(
         None, description="The private key of the client certificate, unless certificate_file holds it too."
     )
     server_name: HostName | None = Field(
         None,
         description="The name that is sent as SNI and that the certificate must be valid for. Defaults to the host.",
     )
-    min_days: float | None = Field(
+    min_days: Annotated[float | None, Inherited.IF_NOT_WRITTEN] = Field(
         None,
         ge=0,
         description="A ticket is opened when a certificate of the chain expires in fewer than this many days. Defaults "

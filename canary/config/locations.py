@@ -4,6 +4,8 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
+from fivenines_core.model.settings import Holds, NeededBy
+
 
 def parse_locations(value: Any) -> list[str]:
     """Return the names in a list, or in a text such as ``az1, az2``. Raises ``ValueError`` with the remedy."""
@@ -22,7 +24,7 @@ class LocationChoice(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", serialize_by_alias=True, defer_build=True)
 
-    locations: Locations | None = Field(
+    locations: Annotated[Locations | None, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
         None, alias="from", description="The location, or list of locations, to probe from. Defaults to all."
     )
 

@@ -7,18 +7,11 @@ from typing import Any, Self
 
 import msgspec
 
+from canary.config import CanaryConfig
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.settings import SentWith, fields_with
 
-GENERAL_SETTINGS = (
-    "cadence_seconds", "deadline_seconds", "resolver", "domain_resolvers", "path_hops", "extra_probes_per_second",
-    "confirm_probes_per_minute", "close_probes_per_second",
-)  # fmt: skip
-DYNAMODB_SETTINGS = (
-    "region", "ca_file", "table", "partitions", "operations", "connections", "operation_cadence_seconds",
-    "fresh_cadence_seconds", "eventual_age_seconds", "freshness_seconds", "sdk", "access_key_id",
-    "secret_access_key_file", "signing_region",
-)  # fmt: skip
-SETTING_GROUPS: dict[str, tuple[str, ...]] = {"general": GENERAL_SETTINGS, "dynamodb": DYNAMODB_SETTINGS}
+SETTING_GROUPS = {group.value: fields_with(CanaryConfig, group) for group in SentWith}
 """The only settings of the ``canary`` section that an assignment can hold. All others are the canary's own."""
 
 

@@ -1,11 +1,12 @@
 """Settings for delivering results to collectors: the on-disk spool, TLS and NATS JetStream."""
 
 from pathlib import Path
-from typing import Self
+from typing import Annotated, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from fivenines_core.io.nats_access import NatsAccess
+from fivenines_core.model.settings import CaFile, CertificateFile, Folder, KeyFile, Reload
 
 
 class SpoolConfig(BaseModel):
@@ -13,7 +14,7 @@ class SpoolConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    dir: Path | None = Field(
+    dir: Annotated[Folder | None, Reload.REFUSED] = Field(
         Path(".fivenines/canary"),
         description="The folder in which unacknowledged results wait, with one subfolder per canary host. With "
         "null, they are kept in memory only.",
@@ -44,13 +45,13 @@ class CollectorTlsConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    ca_file: Path | None = Field(
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the collectors' certificates. Defaults to the system's CAs."
     )
-    certificate_file: Path | None = Field(
+    certificate_file: CertificateFile | None = Field(
         None, description="The canary's client certificate, if the collectors require one."
     )
-    key_file: Path | None = Field(None, description="The private key of the client certificate.")
+    key_file: KeyFile | None = Field(None, description="The private key of the client certificate.")
 
     @model_validator(mode="after")
     def _check_key_pair(self) -> Self:
@@ -63,7 +64,7 @@ class JetStreamConfig(NatsAccess):
     """NATS JetStream between canaries and collectors, in place of ``canary.collectors``. Needs the ``nats`` extra."""
 
     stream: str = Field("FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$")
-    shards: int = Field(
+    shards: Annotated[int, Reload.REFUSED] = Field(
         1,
         ge=1,
         le=1024,

@@ -34,6 +34,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     commands: tuple[str, ...] = ()
     python_modules: tuple[str, ...] = ()
     any_command: bool = False
+    secrets: tuple[str, ...] = ()
     health_address: tuple[str, int] | None = None
 
 

@@ -3,30 +3,39 @@
 import json
 import re
 from collections.abc import Collection, Mapping
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
-from pydantic import TypeAdapter, ValidationError
+from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.checks import Address
 from canary.config.share import Part, Written, withheld_message
 from canary.config.tables import endpoint_address
-from canary.joining.permissions import NotAllowed
+from canary.joining.permissions import NotAllowed, Permissions
 from canary.kinds.kind import Kind
-from canary.kinds.registry import KINDS, AnyCheck
-from canary.kinds.short_checks import ShortCheck, expand_check, inheritable_settings
+from canary.kinds.registry import KINDS
+from canary.kinds.short_checks import WrittenCheck, expand_check, inheritable_settings
+from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import REFERENCE, fill_variables
 from fivenines_core.io.yaml_node import Node
-from fivenines_core.io.yaml_values import shape_of, values_of
-from fivenines_core.model.join_token import TOKEN_VARIABLES
+from fivenines_core.io.yaml_values import values_of
 from fivenines_core.model.masking import register_secrets, without_secrets
 from fivenines_core.model.plain_text import one_line, shorten
+from fivenines_core.model.settings import Holds
 
 MAX_DETAIL_CHARS = 300
 _ADDRESS: TypeAdapter[str] = TypeAdapter(Address)
-_WRITTEN_CHECK = ShortCheck | AnyCheck
+
+
+class _Offered(BaseModel):
+    """The setting that a service offers to its checks, and that no check has under this name."""
+
+    zones: Annotated[Any, Holds.PUBLIC] = None
+
+
+_WRITTEN_CHECK = WrittenCheck | _Offered
 
 
 class Unusable(Exception):
@@ -45,9 +54,10 @@ def too_old(what: str) -> Unusable:
 class PartReader:
     """Reads one part. ``zones`` then has the zone of each address that it took from its service."""
 
-    def __init__(self, encoded: Any, environ: Mapping[str, str]) -> None:
+    def __init__(self, encoded: Any, environ: Mapping[str, str], permissions: Permissions) -> None:
+        self._permissions = permissions
         self._encoded = encoded
-        self._environ = {name: value for name, value in environ.items() if name not in TOKEN_VARIABLES}
+        self._environ = environ
         self._filled: dict[str, str] = {}
         self._is_written = False
         self.zones: dict[str, str] = {}
@@ -72,7 +82,7 @@ class PartReader:
         if "dynamodb" in settings:
             settings |= endpoint_address(str(settings.pop("dynamodb")))
         if part.inherited:
-            settings |= self._inherit(part.inherited, {"addresses"}, EndpointConfig)
+            settings |= self._inherit(part.inherited, {"addresses"}, _Offered)
         return EndpointConfig.model_validate_json(json.dumps(settings | part.settings | {"name": name, "from": None}))
 
     def group(self, allowed: Collection[str]) -> dict[str, Any]:
@@ -131,7 +141,7 @@ class PartReader:
     def _fill(self, written: Written, model: Any, keys: Collection[str] | None = None) -> dict[str, Any]:
         root = Node("", 0, {key: node for key, node in written.nodes().items() if keys is None or key in keys})
         self._require_variables(root)
-        filled, variables = fill_variables(root, self._environ)
+        filled, variables = fill_variables(root, shape_of(model), self._environ)
         texts = {path: leaf.text() for path, leaf in filled.leaves()}
         register_secrets(secret for use in variables.filled for secret in secrets_of(use, texts[use.path]))
         self._filled |= {value: use.name for use in variables.filled for value in (use.value, self._environ[use.name])}
@@ -140,8 +150,8 @@ class PartReader:
     def _require_variables(self, root: Node) -> None:
         """Refuse an unset or empty variable even in a body, since the probe's failure would count as an outage."""
         references = [match for _, leaf in root.leaves() for match in REFERENCE.finditer(leaf.text()) if match["name"]]
-        if private := next((match["name"] for match in references if match["name"] in TOKEN_VARIABLES), None):
-            raise NotAllowed(f"{private} belongs to the canary itself; give the check's variable another name")
+        for match in references:
+            self._permissions.require_variable(match["name"])
         required = dict.fromkeys(match["name"] for match in references if match["default"] is None)
         if missing := [name for name in required if not self._environ.get(name)]:
             raise Unusable(

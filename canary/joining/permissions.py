@@ -4,16 +4,19 @@ Most programs can be made to run others, or to send a file away, through their a
 A command is therefore allowed as a whole, and only a ``*`` leaves a part of it to the centre.
 """
 
+import glob
 import os
 import re
 import shlex
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import NamedTuple, Self
 
 from canary.kinds.command import CommandCheck
 from canary.kinds.kind import Kind
 from canary.kinds.python import PythonCheck
+from fivenines_core.model.join_token import TOKEN_VARIABLES
 
 ANYTHING = "*"
 _PROCESS_FILES = Path("/proc")
@@ -70,17 +73,21 @@ class Permissions:
     """The choices that were made with ``join``. By default, no check may execute anything.
 
     ``commands`` are those of ``--allow-command``, ``python_modules`` those of ``--allow-python``, and ``any_command``
-    is ``--allow-any-command``. ``private_paths`` are the files and folders that no check may read: the canary's state
-    folder, and the file with its token. Raises ``ValueError`` for a malformed command.
+    is ``--allow-any-command``. ``secrets`` are those of ``--allow-secret``; without any, checks may name every variable
+    and file. ``private_paths`` are the files and folders that no check may read: the canary's state folder, and the
+    file with its token. Raises ``ValueError`` for a malformed command.
     """
 
     commands: tuple[str, ...] = ()
     python_modules: tuple[str, ...] = ()
     any_command: bool = False
+    secrets: tuple[str, ...] = ()
     private_paths: tuple[Path, ...] = ()
 
     def __post_init__(self) -> None:
         """Refuse a malformed command now, and not when a check needs it."""
+        if not all(map(str.strip, self.secrets)):
+            raise ValueError("--allow-secret is empty; name a variable, a file or a folder")
         for text in self.commands:
             _AllowedCommand.parse(text)
 
@@ -93,11 +100,20 @@ class Permissions:
             raise NotAllowed(f"this location may not run {check.probe}; join with --allow-python {shlex.quote(file)}")
         return check
 
+    def require_variable(self, name: str) -> None:
+        """Raise :class:`NotAllowed` for a variable that belongs to the canary itself, or is not among ``secrets``."""
+        if name in TOKEN_VARIABLES:
+            raise NotAllowed(f"{name} belongs to the canary itself; give the check's variable another name")
+        if self.secrets and not any(fnmatchcase(name, allowed) for allowed in self.secrets):
+            raise NotAllowed(f"this location may not use the variable {name}; join with --allow-secret {name}")
+
     def require_readable(self, file: Path) -> None:
-        """Raise :class:`NotAllowed` for a file that belongs to the canary itself, or is a device or a pipe."""
+        """Raise :class:`NotAllowed` for a file that belongs to the canary itself, is not among ``secrets``, or is no file."""
         real = _real(file)
         if any(real.is_relative_to(_real(private)) for private in (*self.private_paths, _PROCESS_FILES)):
             raise NotAllowed(f"{file} belongs to the canary itself; keep the check's files in another folder")
+        if self.secrets and not any(_is_within(real, allowed) for allowed in self.secrets):
+            raise NotAllowed(f"this location may not read {file}; join with --allow-secret {shlex.quote(str(file))}")
         if os.path.exists(real) and not (real.is_file() or real.is_dir()):  # noqa: PTH110 -- Path.exists may raise
             raise NotAllowed(f"{file} is a device or a pipe; name an ordinary file")
 
@@ -121,6 +137,12 @@ class Permissions:
             if allowed == probe or (is_file and allowed_function in ("", function)):
                 return True
         return False
+
+
+def _is_within(real: Path, allowed: str) -> bool:
+    """Return True if a file without links is ``allowed``, or in that folder. A ``*`` stands for part of one name."""
+    pattern = str(Path(allowed).expanduser())
+    return any(real.is_relative_to(_real(Path(path))) for path in (pattern, *glob.glob(pattern)))  # noqa: PTH207 -- it may be absolute
 
 
 def _real(path: Path) -> Path:

@@ -7,7 +7,6 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 from typing import Any, TypeVar
 
 import msgspec
@@ -23,6 +22,7 @@ from canary.kinds.dynamodb.store import renewed_secret, signer_of
 from canary.kinds.kind import Kind
 from canary.kinds.registry import CanarySection
 from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.model.settings import walk
 from fivenines_core.wire.assignment import Assignment
 from fivenines_core.wire.canary_report import UnusableCheck
 
@@ -89,10 +89,10 @@ class _Builder:
 
     def read_group(self, name: str, share: Share, dependents: list[str]) -> None:
         """Add a group's settings. If that fails, the checks that depend on it are unusable."""
-        reader = PartReader(share.groups.get(name, {}), self._environ)
+        reader = PartReader(share.groups.get(name, {}), self._environ, self._permissions)
         try:
             settings = reader.group(SETTING_GROUPS[name])
-            self._prepare(settings, partial(_load_dynamodb_files, settings))
+            self._prepare(CanaryConfig.model_construct(**settings), partial(_load_dynamodb_files, settings))
         except Exception as error:  # noqa: BLE001 -- reported for each check
             self._refuse(dependents, *reader.explain(error))
         else:
@@ -103,7 +103,7 @@ class _Builder:
         for name, encoded in parts.items():
             if name in self._decided:
                 continue
-            reader = PartReader(encoded, self._environ)
+            reader = PartReader(encoded, self._environ, self._permissions)
             try:
                 target = build(reader, name)
             except (Exception, SystemExit) as error:  # noqa: BLE001 -- an entry point may raise anything on import
@@ -123,12 +123,14 @@ class _Builder:
         """Return an endpoint whose access key can be loaded."""
         endpoint = reader.endpoint(name)
         (table,) = tables(CanaryConfig().model_copy(update=self.settings | {"endpoints": (endpoint,)}))
+        if table.key.use_sdk_lookup or not table.key.is_explicit:  # it would sign with this machine's own AWS key
+            self._permissions.require_variable("AWS_SECRET_ACCESS_KEY")
         self._prepare(endpoint, partial(signer_of, table))
         return endpoint
 
-    def _prepare(self, settings: object, load: Callable[[], object]) -> None:
+    def _prepare(self, settings: BaseModel, load: Callable[[], object]) -> None:
         """Call ``load`` if the files that the settings name may be read."""
-        files = list(_files(settings))
+        files = [setting.file for setting in walk(settings) if setting.file]
         for file in files:
             self._permissions.require_readable(file)
         try:
@@ -150,14 +152,3 @@ def _load_dynamodb_files(settings: dict[str, Any]) -> None:
     renewed_secret(settings.get("secret_access_key_file"), "secret_access_key_file")
     if ca_file := settings.get("ca_file"):
         tls_context(str(ca_file))
-
-
-def _files(value: object) -> Iterator[Path]:
-    """Yield every file that the settings name, at any depth. A command's folder is part of its permission."""
-    if isinstance(value, Path):
-        yield value
-    elif isinstance(value, BaseModel):
-        yield from _files([entry for name, entry in value if name != "cwd"])
-    elif isinstance(value, dict | list | tuple):
-        for entry in value.values() if isinstance(value, dict) else value:
-            yield from _files(entry)

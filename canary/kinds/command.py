@@ -23,6 +23,7 @@ from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.masking import SECRET_NAME, without_secrets
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.settings import File, Folder, Holds, Inherited
 from fivenines_core.wire.attributes import response_attributes
 from fivenines_core.wire.observation import Phase
 from fivenines_core.wire.own_faults import OUT_OF_FILES, STILL_RUNNING
@@ -57,12 +58,16 @@ class CommandCheck(Kind):
     open_files: ClassVar[int] = 4
 
     kind: Literal["command"]
-    run: _Text | tuple[_Text, ...] = Field(
+    run: Annotated[_Text | tuple[_Text, ...], File.MENTIONED, Holds.COMMAND] = Field(
         repr=False, description="The command: a line for /bin/sh, or a list of the program and its arguments."
     )
-    env: dict[_Text, _Text] = Field({}, repr=False, description="Environment variables to add to the canary's own.")
-    cwd: Path | None = Field(None, description="The directory in which the command runs. Defaults to the canary's.")
-    excerpt: bool = Field(True, description="If true, a failure carries the end of the output, without secrets.")
+    env: Annotated[dict[_Text, _Text], Holds.FIELDS] = Field(
+        {}, repr=False, description="Environment variables to add to the canary's own."
+    )
+    cwd: Folder | None = Field(None, description="The directory in which the command runs. Defaults to the canary's.")
+    excerpt: Annotated[bool, Inherited.IF_NOT_WRITTEN] = Field(
+        True, description="If true, a failure carries the end of the output, without secrets."
+    )
 
     @model_validator(mode="after")
     def _require_program(self) -> Self:

@@ -5,9 +5,8 @@ import re
 import secrets
 from collections.abc import Iterable
 from decimal import Decimal, InvalidOperation
-from pathlib import Path
 from time import monotonic
-from typing import Any, Self
+from typing import Annotated, Any, Self
 from urllib.parse import SplitResult, unquote
 
 from pydantic import Field, model_validator
@@ -20,6 +19,7 @@ from canary.patterns.search import BoundedSearch
 from canary.protocols.written_value import WrittenValue
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.settings import Holds, TokenFile, Unset
 from fivenines_core.wire.observation import Phase
 
 KEEP_SECONDS = 60
@@ -32,12 +32,16 @@ class DatabaseCheck(ServerCheck):
     """A check that logs in to a database, reads one result, and optionally writes a value and reads it back."""
 
     username: Line | None = Field(None, description="The user to log in as.")
-    password: str | None = Field(None, repr=False, description="The password. Write ${NAME}, or use password_file.")
-    password_file: Path | None = Field(None, description="The file with the password.")
-    expect: bool | int | float | str | None = Field(
+    password: Annotated[str | None, Holds.SECRET] = Field(
+        None, repr=False, description="The password. Write ${NAME}, or use password_file."
+    )
+    password_file: TokenFile | None = Field(None, description="The file with the password.")
+    expect: Annotated[bool | int | float | str | None, Holds.EXPECTATION, Unset.STAYS] = Field(
         None, description="The expected result: a text, a number, true or false, or a comparison such as '< 30'."
     )
-    expect_pattern: Pattern | None = Field(None, description="A regular expression that the result must match.")
+    expect_pattern: Annotated[Pattern | None, Holds.EXPECTATION] = Field(
+        None, description="A regular expression that the result must match."
+    )
     write: bool = Field(False, description="If true, each probe writes a value of its own, reads it and deletes it.")
 
     @model_validator(mode="after")

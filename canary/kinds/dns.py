@@ -6,9 +6,8 @@ import asyncio
 import random
 import socket
 from functools import cached_property
-from pathlib import Path
 from time import monotonic
-from typing import Any, Literal, Self
+from typing import Annotated, Any, Literal, Self
 from urllib.parse import urlsplit
 
 from pydantic import Field, model_validator
@@ -26,6 +25,7 @@ from canary.kinds.kind import SimpleKind
 from canary.patterns.search import BoundedSearch
 from canary.protocols.dns_records import DnsExpectations
 from canary.protocols.echo import socket_address
+from fivenines_core.model.settings import CaFile, Holds, Inherited
 from fivenines_core.wire.observation import Phase
 
 TLS_PORT = 853
@@ -38,7 +38,7 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
 
     kind: Literal["dns"]
     query: HostName = Field(description="The DNS name to look up. For the type PTR, it may be an IP address.")
-    server: NameServer | None = Field(
+    server: Annotated[NameServer | None, Holds.PUBLIC] = Field(
         None,
         description="The name server to query, as HOST or HOST:PORT. Defaults to the resolver that the canaries are "
         "configured to use for this name, or else to the system's first name server.",
@@ -48,8 +48,12 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
     )
     recursion: bool = Field(True, description="If false, the server is asked to respond only from its own data.")
     query_class: Literal["IN", "CH", "HS"] = Field("IN", description="The class of the query.")
-    verify: bool = Field(True, description="With the transport tls: if false, any certificate is accepted.")
-    ca_file: Path | None = Field(None, description="With the transport tls: the CA file. Defaults to the system's CAs.")
+    verify: Annotated[bool, Inherited.IF_NOT_WRITTEN] = Field(
+        True, description="With the transport tls: if false, any certificate is accepted."
+    )
+    ca_file: Annotated[CaFile | None, Inherited.IF_EMPTY] = Field(
+        None, description="With the transport tls: the CA file. Defaults to the system's CAs."
+    )
     server_name: HostName | None = Field(
         None, description="With the transport tls: the name in the certificate. Defaults to the server's host."
     )

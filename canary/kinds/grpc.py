@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterable
-from pathlib import Path
 from typing import Annotated, Any, Literal
 from urllib.parse import unquote
 
@@ -13,6 +12,7 @@ from canary.client.probe import Probe
 from canary.config.checks import HeaderName, Line
 from canary.kinds.server import ServerCheck, require_driver
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.settings import Holds, TokenFile
 
 _RESERVED_NAMES = re.compile(r"grpc-.*|.*-bin|te|content-type|user-agent")
 
@@ -36,10 +36,10 @@ class GrpcCheck(ServerCheck):
     grpc_service: Line = Field(
         "", max_length=128, description="The service whose health is requested. If empty, it is the whole server's."
     )
-    headers: Annotated[dict[HeaderName, str], AfterValidator(_validate_metadata)] = Field(
+    headers: Annotated[dict[HeaderName, str], AfterValidator(_validate_metadata), Holds.PARAMETERS] = Field(
         {}, max_length=50, repr=False, description="The metadata to send with the call."
     )
-    token_file: Path | None = Field(None, description="The file with a bearer token to send with the call.")
+    token_file: TokenFile | None = Field(None, description="The file with a bearer token to send with the call.")
 
     @property
     def request_summary(self) -> str:

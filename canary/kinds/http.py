@@ -1,7 +1,7 @@
 """The ``http`` check: one HTTP request (shell)."""
 
 import re
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 from urllib.parse import urlsplit
 
 from pydantic import Field
@@ -14,6 +14,7 @@ from canary.web.exchange import Requester, prepare_request
 from canary.web.request import HttpRequest
 from canary.web.shorthand import METHODS, expand_request
 from fivenines_core.model.masking import path_fingerprint, without_secrets
+from fivenines_core.model.settings import Inherited
 
 
 class HttpCheck(HttpRequest, AddressedCheck, Kind):
@@ -23,7 +24,7 @@ class HttpCheck(HttpRequest, AddressedCheck, Kind):
 
     kind: Literal["http"]
     pooled: bool = Field(False, description="If true, the connection is reused between probes.")
-    version_header: HeaderName | None = Field(
+    version_header: Annotated[HeaderName | None, Inherited.IF_EMPTY] = Field(
         None, description="The response header that holds the service's software version."
     )
 

@@ -5,7 +5,7 @@ import contextlib
 import os
 import socket
 from time import monotonic
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -15,6 +15,7 @@ from canary.config.checks import AddressedCheck
 from canary.config.names import HostName, host_and_port
 from canary.kinds.kind import MAX_NAME_CHARS, NotPermitted, SimpleKind
 from canary.protocols.echo import TOKEN_BYTES, Echo, EchoOptions, open_socket
+from fivenines_core.model.settings import Holds
 from fivenines_core.wire.observation import Phase
 
 MAX_GAP_SECONDS = 1.0
@@ -27,7 +28,7 @@ class IcmpCheck(AddressedCheck, SimpleKind):
     schemes, example = ("icmp",), "icmp://HOST"
 
     kind: Literal["icmp"]
-    host: HostName = Field(min_length=1)
+    host: Annotated[HostName, Holds.PUBLIC] = Field(min_length=1)
     packets: int = Field(
         3, ge=1, le=10, description="The most requests of one probe. The next is sent only while no reply has arrived."
     )

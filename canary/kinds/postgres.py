@@ -14,6 +14,7 @@ from canary.config.checks import Line
 from canary.config.connection import ConnectionSettings
 from canary.kinds.database import DatabaseCheck
 from canary.kinds.server import require_driver
+from fivenines_core.model.settings import Public
 
 _URL_PARAMETERS = {
     "user": "username",
@@ -46,7 +47,7 @@ class PostgresCheck(DatabaseCheck):
         description="One SQL statement, run in a read-only transaction. Its result is the first column of its first "
         "row. Without query and write, the check runs SELECT 1.",
     )
-    table: str = Field("fivenines_canary", description="The table for write. It is created if it is missing.")
+    table: Public = Field("fivenines_canary", description="The table for write. It is created if it is missing.")
 
     @field_validator("table")
     @classmethod

@@ -4,7 +4,7 @@ import re
 from functools import cached_property
 from pathlib import Path
 from time import monotonic
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, JsonValue
 
@@ -17,6 +17,7 @@ from canary.probes.process import Code
 from canary.probes.python import ProbeContext
 from canary.web.sent_secrets import named_secrets
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.settings import File, Holds
 from fivenines_core.wire.observation import Phase
 
 
@@ -26,12 +27,14 @@ class PythonCheck(SimpleKind):
     keys = ("python",)
 
     kind: Literal["python"]
-    probe: str = Field(
+    probe: Annotated[str, File.MENTIONED] = Field(
         min_length=1,
         max_length=200,
         description="The function, as FILE.py:FUNCTION or as the name of the entry point under which it is registered.",
     )
-    options: dict[str, JsonValue] = Field({}, description="The options to pass to the function.")
+    options: Annotated[dict[str, JsonValue], Holds.FIELDS] = Field(
+        {}, description="The options to pass to the function."
+    )
 
     @property
     def may_write(self) -> bool:

@@ -12,6 +12,7 @@ from canary.client.trace import AttemptFailed
 from canary.config.checks import Line
 from canary.kinds.database import DatabaseCheck
 from canary.kinds.server import require_driver
+from fivenines_core.model.settings import Holds
 
 _READING_COMMANDS = frozenset(
     "DBSIZE ECHO EXISTS GET HEXISTS HGET HGETALL HLEN INFO LASTSAVE LINDEX LLEN LRANGE MGET PING PTTL ROLE SCARD "  # noqa: SIM905
@@ -34,12 +35,12 @@ class RedisCheck(DatabaseCheck):
     port: int = Field(6379, ge=1, le=65535)
     tls: bool = Field(False, description="If true, the connection uses TLS, as with rediss://.")
     db: int = Field(0, ge=0, description="The number of the database.")
-    command: Annotated[tuple[str, ...], BeforeValidator(_split_command, json_schema_input_type=str | list[str])] = (
-        Field(
-            (),
-            repr=False,
-            description="The command, as a line or a list. Without command and write, the check sends PING.",
-        )
+    command: Annotated[
+        tuple[str, ...], BeforeValidator(_split_command, json_schema_input_type=str | list[str]), Holds.COMMAND
+    ] = Field(
+        (),
+        repr=False,
+        description="The command, as a line or a list. Without command and write, the check sends PING.",
     )
     key_prefix: Line = Field("fivenines:", description="The start of the keys that write uses.")
 

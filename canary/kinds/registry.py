@@ -21,6 +21,7 @@ from canary.kinds.python import PythonCheck
 from canary.kinds.redis import RedisCheck
 from canary.kinds.tcp import TcpCheck
 from canary.kinds.tls import TlsCheck
+from fivenines_core.model.settings import NeededBy
 
 AnyCheck = Annotated[
     HttpCheck
@@ -45,7 +46,9 @@ KINDS: dict[str, type[Kind]] = {
 class CanarySection(CanaryConfig):
     """Settings of the canaries: their zones, their targets, their probe rates and their collectors."""
 
-    checks: tuple[AnyCheck, ...] = Field((), description="The checks to run. See docs/reference/canary.md.")
+    checks: Annotated[tuple[AnyCheck, ...], NeededBy.PROBES] = Field(
+        (), description="The checks to run. See docs/reference/canary.md."
+    )
 
 
 def expand_shorthand(written: dict[str, Any]) -> dict[str, Any]:

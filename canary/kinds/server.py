@@ -2,6 +2,7 @@
 
 import importlib
 from collections.abc import Iterable
+from typing import Annotated
 
 from pydantic import Field
 
@@ -12,14 +13,17 @@ from canary.config.connection import ConnectionSettings
 from canary.config.names import HostName, format_address
 from canary.kinds.kind import SimpleKind
 from canary.web.excerpt import response_excerpt
+from fivenines_core.model.settings import Holds, Inherited
 
 
 class ServerCheck(ConnectionSettings, AddressedCheck, SimpleKind):
     """A check over one TCP connection. Its probe leaves the server's reply or error message in ``trace.body``."""
 
-    host: HostName
+    host: Annotated[HostName, Holds.PUBLIC]
     port: int = Field(ge=1, le=65535)
-    excerpt: bool = Field(True, description="If true, a failure carries the start of the reply, without secrets.")
+    excerpt: Annotated[bool, Inherited.IF_NOT_WRITTEN] = Field(
+        True, description="If true, a failure carries the start of the reply, without secrets."
+    )
 
     @property
     def host_and_port(self) -> tuple[str, int]:

@@ -5,13 +5,14 @@ A check is a probe that is repeated at an interval. For example, ``tcp://db:5432
 """
 
 import re
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
 from canary.config.checks import Check
-from canary.kinds.registry import KINDS, expand_shorthand
+from canary.kinds.registry import KINDS, AnyCheck, expand_shorthand
 from fivenines_core.io.quantities import parse_seconds
+from fivenines_core.model.settings import Holds, Inherited, NeededBy, Public, Unset, fields_with
 
 UNNAMED = "unnamed"
 """Placeholder name of a check; it is replaced by one derived from the service's name and the URL's path."""
@@ -20,10 +21,6 @@ TARGET_KEYS = ("url", *(key for kind in KINDS.values() for key in kind.keys))
 """The keys that say what a check probes."""
 CHECK_KEYS = (*TARGET_KEYS, "kind")
 """With one of these keys, a service is itself a check."""
-SHARED_SETTINGS = ("cadence_seconds", "deadline_seconds", "ca_file", "addresses", "version_header")
-"""Settings that a check takes from its service or from ``defaults`` if it has no value for them."""
-SHARED_OPTIONS = ("excerpt", "follow", "ip", "proxy", "verify", "min_days")
-"""Settings of which the nearest one that is written wins, even if it is false or null."""
 
 
 class ShortCheck(BaseModel):
@@ -46,21 +43,26 @@ class ShortCheck(BaseModel):
     status: JsonValue = Field(
         None, description='The HTTP statuses that count as success, such as [2xx, 401] or "< 400".'
     )
-    json_body: JsonValue = Field(None, alias="json", description="The request's body, which is sent as JSON.")
-    expect: JsonValue = Field(
+    json_body: Annotated[JsonValue, Holds.FIELDS, Unset.STAYS] = Field(
+        None, alias="json", description="The request's body, which is sent as JSON."
+    )
+    expect: Annotated[JsonValue, Holds.EXPECTATION, Unset.STAYS] = Field(
         None,
         description="The expected status, text that the body must contain, or JSON paths with their expected "
         "values. For a dns:// check, the expected records.",
     )
-    every: str | float | None = Field(
+    every: Annotated[str | float | None, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
         None, description="The interval between probes, such as 10s. Defaults to the service's setting."
     )
-    within: str | float | None = Field(
+    within: Annotated[str | float | None, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
         None, description="The timeout, after which the check fails. Defaults to the service's setting."
     )
-    name: str | None = Field(
+    name: Annotated[Public | None, NeededBy.INVENTORY] = Field(
         None, description="The name of the check. By default, it is derived from the service's name and the URL's path."
     )
+
+
+WrittenCheck = ShortCheck | AnyCheck
 
 
 def expand_check(value: Any) -> dict[str, Any]:
@@ -76,8 +78,8 @@ def expand_check(value: Any) -> dict[str, Any]:
 
 def inheritable_settings(check: Check) -> set[str]:
     """Return the names of the settings that the check takes from its service or from ``defaults``."""
-    names = {name for name in SHARED_SETTINGS if not getattr(check, name, True)}
-    names |= (type(check).model_fields.keys() - check.model_fields_set).intersection(SHARED_OPTIONS)
+    names = {name for name in fields_with(type(check), Inherited.IF_EMPTY) if not getattr(check, name)}
+    names |= set(fields_with(type(check), Inherited.IF_NOT_WRITTEN)) - check.model_fields_set
     if "proxy" in names:
         names.add("proxy_password_file")
     if getattr(check, "expects_redirect", False):  # it could never pass if it followed

@@ -4,7 +4,7 @@ import asyncio
 import re
 from collections.abc import Iterable
 from time import monotonic
-from typing import Any, Literal, Self
+from typing import Annotated, Any, Literal, Self
 from urllib.parse import urlsplit
 
 from pydantic import Field, model_validator
@@ -18,6 +18,7 @@ from canary.patterns.match import Search
 from canary.patterns.search import BoundedSearch
 from canary.protocols.dialogue import BytesPattern, Dialogue, TalkStep, validate_dialogue
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.settings import Holds, Unset
 from fivenines_core.wire.observation import Phase
 
 MAX_RESPONSE_BYTES = 64 * 1024
@@ -31,8 +32,10 @@ class TcpCheck(ServerCheck):
 
     kind: Literal["tcp"]
     tls: bool = Field(False, description="If true, the connection begins with a TLS handshake.")
-    send: str | None = Field(None, max_length=4096, description="The text to send after connecting.")
-    expect: BytesPattern | None = Field(
+    send: Annotated[str | None, Holds.BODY, Unset.STAYS] = Field(
+        None, max_length=4096, description="The text to send after connecting."
+    )
+    expect: Annotated[BytesPattern | None, Holds.EXPECTATION, Unset.STAYS] = Field(
         None,
         description="A regular expression that the reply must match. If unset, the check succeeds as soon as it "
         "connects.",

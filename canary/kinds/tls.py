@@ -5,7 +5,7 @@ import contextlib
 import socket
 from functools import partial
 from time import monotonic
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 from urllib.parse import urlsplit
 
 from pydantic import Field
@@ -20,6 +20,7 @@ from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
 from canary.config.names import HostName, format_address
 from canary.kinds.kind import SimpleKind
+from fivenines_core.model.settings import Holds
 from fivenines_core.wire.observation import Phase
 
 
@@ -29,7 +30,7 @@ class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):
     schemes, example = ("tls",), "tls://HOST"
 
     kind: Literal["tls"]
-    host: HostName
+    host: Annotated[HostName, Holds.PUBLIC]
     port: int = Field(443, ge=1, le=65535)
     starttls: StartTls | None = Field(
         None, description="The protocol in which to request TLS, on a port that begins in plain text."

@@ -8,6 +8,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validat
 
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
+from fivenines_core.model.settings import Holds, Unset
 
 _PLACEHOLDER = re.compile(rb"\{\{\s*(\w+)\s*\}\}")
 
@@ -36,7 +37,7 @@ class TalkStep(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    send: str | None = Field(
+    send: Annotated[str | None, Holds.BODY, Unset.STAYS] = Field(
         None,
         max_length=4096,
         repr=False,
@@ -45,8 +46,10 @@ class TalkStep(BaseModel):
     send_hex: Annotated[str, AfterValidator(_validate_hex)] | None = Field(
         None, max_length=12288, repr=False, description="The bytes to send, in hexadecimal."
     )
-    expect: BytesPattern | None = Field(None, description="A regular expression. Lines are read until one matches.")
-    expect_bytes: str | None = Field(
+    expect: Annotated[BytesPattern | None, Holds.EXPECTATION, Unset.STAYS] = Field(
+        None, description="A regular expression. Lines are read until one matches."
+    )
+    expect_bytes: Annotated[str | None, Holds.EXPECTATION] = Field(
         None, min_length=1, max_length=4096, description="The exact text that comes next, which need not end a line."
     )
     starttls: bool = Field(False, description="If true, the TLS handshake follows.")

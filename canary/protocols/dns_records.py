@@ -11,6 +11,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
 from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.settings import Holds, Unset
 
 if TYPE_CHECKING:
     from dns.message import Message
@@ -91,10 +92,10 @@ class DnsExpectations(BaseModel):
     type: Annotated[str, AfterValidator(_normalize_type)] = Field(
         "A", description="The record type, such as A, AAAA, CNAME, MX, NS, PTR, SOA, SRV, TXT, CAA or ANY."
     )
-    expect_rcode: Rcode | Annotated[tuple[Rcode, ...], Field(min_length=1)] = Field(
+    expect_rcode: Annotated[Rcode | Annotated[tuple[Rcode, ...], Field(min_length=1)], Holds.EXPECTATION] = Field(
         "NOERROR", description="The response code that counts as success, or a list of them."
     )
-    expect_answers: tuple[str, ...] = Field(
+    expect_answers: Annotated[tuple[str, ...], Holds.EXPECTATION, Unset.STAYS] = Field(
         (), description="Records that must be among the answers, written as in a zone file."
     )
     only: bool = Field(False, description="If true, any answer that is not in expect_answers fails the check.")

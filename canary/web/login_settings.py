@@ -1,12 +1,12 @@
 """The settings with which an HTTP request identifies itself: headers, a token, a password or OAuth2 (pure)."""
 
-from pathlib import Path
 from typing import Annotated, Any, Self
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
 from canary.config.checks import Line
 from canary.web.urls import HttpUrl
+from fivenines_core.model.settings import Holds, TokenFile
 
 LOGIN_SETTINGS = ("token", "token_file", "username", "password", "password_file", "oauth2")
 
@@ -31,10 +31,12 @@ class OAuth2(BaseModel):
 
     token_url: HttpUrl = Field(description="The URL of the token endpoint.")
     client_id: Line = Field(min_length=1)
-    client_secret: Secret | None = Field(None, repr=False, description="The client's secret, usually as ${NAME}.")
-    client_secret_file: Path | None = Field(None, description="The file with the client's secret.")
+    client_secret: Annotated[Secret | None, Holds.SECRET] = Field(
+        None, repr=False, description="The client's secret, usually as ${NAME}."
+    )
+    client_secret_file: TokenFile | None = Field(None, description="The file with the client's secret.")
     scopes: Annotated[tuple[Line, ...], BeforeValidator(_split_words, json_schema_input_type=str | list[str])] = ()
-    params: dict[Line, Line | tuple[Line, ...]] = Field(
+    params: Annotated[dict[Line, Line | tuple[Line, ...]], Holds.PARAMETERS] = Field(
         {}, max_length=20, repr=False, description="More parameters of the token request, such as audience."
     )
 
@@ -50,19 +52,21 @@ class LoginSettings(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    headers: dict[Line, Line] = Field({}, max_length=50)
-    header_files: dict[Line, Path] = Field(
+    headers: Annotated[dict[Line, Line], Holds.PARAMETERS] = Field({}, max_length=50)
+    header_files: dict[Line, TokenFile] = Field(
         {}, max_length=50, description="Maps a request header to the file that holds its secret value."
     )
-    token: Annotated[Secret, BeforeValidator(_normalize_token)] | None = Field(
+    token: Annotated[Secret, BeforeValidator(_normalize_token), Holds.SECRET] | None = Field(
         None, repr=False, description="A bearer token to send with the request, usually as ${NAME}."
     )
-    token_file: Path | None = Field(None, description="The file with a bearer token to send with the request.")
+    token_file: TokenFile | None = Field(None, description="The file with a bearer token to send with the request.")
     username: Line | None = Field(
         None, description="The user name for HTTP basic authentication. Requires password or password_file."
     )
-    password: Secret | None = Field(None, repr=False, description="The password of username, usually as ${NAME}.")
-    password_file: Path | None = None
+    password: Annotated[Secret | None, Holds.SECRET] = Field(
+        None, repr=False, description="The password of username, usually as ${NAME}."
+    )
+    password_file: TokenFile | None = None
     oauth2: OAuth2 | None = Field(None, description="The client credentials with which to get a bearer token.")
 
     @property

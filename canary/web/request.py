@@ -13,6 +13,7 @@ from canary.web.login_settings import LoginSettings
 from canary.web.statuses import Statuses, accepted_codes
 from canary.web.templates import as_text
 from canary.web.urls import HttpUrl, parse_target, summarize_request
+from fivenines_core.model.settings import Holds, Inherited, Unset
 
 DEFAULT_REDIRECTS = 20
 """The limit of ``follow: true``, which is that of browsers."""
@@ -58,11 +59,11 @@ _FormValues = Annotated[tuple[str, ...], BeforeValidator(_as_form_values, json_s
 class ClientSettings(LoginSettings, ConnectionSettings):
     """The settings that a request has, and that a journey passes to its steps."""
 
-    follow: Follow | None = Field(
+    follow: Annotated[Follow | None, Inherited.IF_NOT_WRITTEN] = Field(
         None,
         description=f"Follow redirects: true for up to {DEFAULT_REDIRECTS}, or the maximum number. Off unless set.",
     )
-    excerpt: bool = Field(
+    excerpt: Annotated[bool, Inherited.IF_NOT_WRITTEN] = Field(
         True,
         description="If true, a failure carries the start of the response's body and a few of its headers, without "
         "secrets.",
@@ -81,47 +82,47 @@ class HttpRequest(ClientSettings):
     method: Annotated[str, AfterValidator(_normalize_method)] = Field(
         "GET", description="Any HTTP method, such as GET, POST or PROPFIND."
     )
-    body: str | None = Field(None, max_length=65536)
-    form: dict[str, _FormValues] | None = Field(
+    body: Annotated[str | None, Holds.BODY, Unset.STAYS] = Field(None, max_length=65536)
+    form: Annotated[dict[str, _FormValues] | None, Holds.FIELDS] = Field(
         None, max_length=100, repr=False, description="The fields of a form, which are sent as the request's body."
     )
-    expect_status: Statuses = Field(
+    expect_status: Annotated[Statuses, Holds.EXPECTATION] = Field(
         (200,), description='The statuses that count as success: 200, 2xx, 200-299, "< 400", any, or a list of these.'
     )
-    expect_url: Pattern | None = Field(
+    expect_url: Annotated[Pattern | None, Holds.EXPECTATION] = Field(
         None, description="A regular expression that the final URL, after any redirects, must match."
     )
-    expect_headers: dict[Line, Pattern] = Field(
+    expect_headers: Annotated[dict[Line, Pattern], Holds.EXPECTATION, Unset.STAYS] = Field(
         {}, description="Maps a response header to a regular expression that its value must match."
     )
-    lacks_headers: dict[HeaderName, Pattern] = Field(
+    lacks_headers: Annotated[dict[HeaderName, Pattern], Holds.EXPECTATION] = Field(
         {},
         description="Maps a response header to a regular expression that its value must not match. With an empty "
         "one, the header must be absent.",
     )
-    expect_json: dict[JsonPath, JsonValue] = Field(
+    expect_json: Annotated[dict[JsonPath, JsonValue], Holds.EXPECTATION, Unset.STAYS] = Field(
         {},
         description="Maps a dotted path in the JSON response to the value expected there, for example "
         "{'db.nodes[0].state': ok}.",
     )
-    require: Annotated[tuple[ConditionText, ...], _OneOrMore] = Field(
+    require: Annotated[tuple[ConditionText, ...], _OneOrMore, Holds.EXPECTATION] = Field(
         (),
         max_length=100,
         description="Conditions on the JSON response, such as db.lag < 2.5, len(nodes) >= 3 or has(version).",
     )
-    expect_body: Annotated[tuple[str, ...], _OneOrMore] = Field(
+    expect_body: Annotated[tuple[str, ...], _OneOrMore, Holds.EXPECTATION, Unset.STAYS] = Field(
         (), description="Strings that the response body must contain."
     )
-    expect_whole_body: str | None = Field(
+    expect_whole_body: Annotated[str | None, Holds.EXPECTATION] = Field(
         None, description="The text that the response body must equal, apart from white space around it."
     )
-    expect_body_pattern: Annotated[tuple[Pattern, ...], _OneOrMore] | None = Field(
+    expect_body_pattern: Annotated[tuple[Pattern, ...], _OneOrMore, Holds.EXPECTATION, Unset.STAYS] | None = Field(
         None, description="Regular expressions that the response body must match."
     )
-    lacks: Annotated[tuple[Annotated[str, Field(min_length=1)], ...], _OneOrMore] = Field(
+    lacks: Annotated[tuple[Annotated[str, Field(min_length=1)], ...], _OneOrMore, Holds.EXPECTATION] = Field(
         (), description="Strings that the response body must not contain."
     )
-    lacks_pattern: Annotated[tuple[Pattern, ...], _OneOrMore] = Field(
+    lacks_pattern: Annotated[tuple[Pattern, ...], _OneOrMore, Holds.EXPECTATION] = Field(
         (), description="Regular expressions that the response body must not match."
     )
     max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)

@@ -24,6 +24,7 @@ from canary.web.request import ClientSettings, HttpRequest
 from canary.web.shorthand import expand_request
 from canary.web.templates import NAME, PLACEHOLDER
 from canary.web.urls import validate_url
+from fivenines_core.model.settings import Holds, Unset
 
 MAX_STEPS = 20
 UUID = "uuid"
@@ -57,10 +58,10 @@ class Step(HttpRequest):
     url: Annotated[Line, AfterValidator(_validate_step_url)] = Field(
         description="A URL, a path on the site of the last whole URL, or a placeholder for a kept URL."
     )
-    name: Line | None = Field(
+    name: Annotated[Line | None, Holds.PUBLIC] = Field(
         None, min_length=1, max_length=40, description="The step's name in pages and the console."
     )
-    keep: dict[Annotated[str, AfterValidator(_validate_value_name)], KeptSource] = Field(
+    keep: Annotated[dict[Annotated[str, AfterValidator(_validate_value_name)], KeptSource], Holds.EXPECTATION] = Field(
         {}, max_length=20, description="The values to keep from the response for later steps, by name."
     )
     always: bool = Field(False, description="If true, the step runs even after an earlier one has failed, to clean up.")
@@ -126,9 +127,13 @@ class ShortStep(Step):
     put: str | None = None
     patch: str | None = None
     delete: str | None = None
-    json_body: JsonValue = Field(None, alias="json", description="The request's body, which is sent as JSON.")
+    json_body: Annotated[JsonValue, Holds.FIELDS, Unset.STAYS] = Field(
+        None, alias="json", description="The request's body, which is sent as JSON."
+    )
     status: int | str | list[int | str] | None = Field(None, description="Short for expect_status.")
-    expect: JsonValue = Field(None, description="A status, text that the body must contain, or JSON values.")
+    expect: Annotated[JsonValue, Holds.EXPECTATION, Unset.STAYS] = Field(
+        None, description="A status, text that the body must contain, or JSON values."
+    )
 
 
 WrittenStep = Annotated[Step, BeforeValidator(_expand_step, json_schema_input_type=str | ShortStep)]

@@ -23,6 +23,21 @@ from cfa.config.slow import SlowObjective
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import without_wildcard
+from fivenines_core.model.settings import (
+    CaFile,
+    CertificateFile,
+    File,
+    Folder,
+    Form,
+    Holds,
+    Host,
+    KeyFile,
+    NeededBy,
+    Public,
+    Reload,
+    TokenFile,
+    Url,
+)
 from fivenines_core.model.time_zones import TimeZone
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
@@ -49,7 +64,7 @@ class Objectives(Frozen):
         description="Maps a table or service to its latency objective. Each latency objective has its own error "
         "budget.",
     )
-    openslo: tuple[Path, ...] = Field(
+    openslo: tuple[Annotated[Path, File.DATA], ...] = Field(
         (),
         description="OpenSLO v1 files to read further objectives from. Objectives set in this section take "
         "precedence over those in the files.",
@@ -97,13 +112,13 @@ class DurabilityConfig(Frozen):
 class CollectorTlsConfig(Frozen):
     """TLS settings for collectors at https addresses: how they are verified, and the engine's client certificate."""
 
-    ca_file: Path | None = Field(
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the collectors' certificates. Defaults to the system's CAs."
     )
-    certificate_file: Path | None = Field(
+    certificate_file: CertificateFile | None = Field(
         None, description="The alarm engine's client certificate, if the collectors require one."
     )
-    key_file: Path | None = Field(None, description="The private key of the client certificate.")
+    key_file: KeyFile | None = Field(None, description="The private key of the client certificate.")
 
     @model_validator(mode="after")
     def _check_key_pair(self) -> Self:
@@ -115,11 +130,11 @@ class CollectorTlsConfig(Frozen):
 class CfaConfig(Frozen):
     """Settings of the alarm engine: its collectors, objectives, tolerated rate of false pages, and destinations."""
 
-    region: str = "local"
-    time_zone: TimeZone = Field(
+    region: Annotated[Public, Reload.REFUSED] = "local"
+    time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC", description="The time zone in which times are shown. It is filled in from the top-level `time_zone`."
     )
-    zones: tuple[str, ...] = ("az1", "az2", "az3")
+    zones: tuple[Public, ...] = ("az1", "az2", "az3")
     endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
     endpoint_via: dict[str, str] = Field(
         {},
@@ -127,22 +142,22 @@ class CfaConfig(Frozen):
         "endpoint's name to the second's. Attempts on the first endpoint then count towards both "
         "endpoints.",
     )
-    host: str = "127.0.0.1"
+    host: Host = "127.0.0.1"
     port: int = Field(8082, ge=1, le=65535)
-    collector: str = "http://127.0.0.1:8081"
-    collector_token_file: Path | None = None
+    collector: Url = "http://127.0.0.1:8081"
+    collector_token_file: TokenFile | None = None
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
-    more_ledgers: tuple[str, ...] = Field(
+    more_ledgers: tuple[Url, ...] = Field(
         (),
         description="The URLs of further collectors whose stored counts (ledgers) are added up in reports. All "
         "collectors are read with the token in collector_token_file.",
     )
-    feeds: tuple[str, ...] = Field(
+    feeds: tuple[Url, ...] = Field(
         (),
         description="The URLs of the collectors whose live results (feeds) the alarm engine evaluates. Defaults "
         "to collector and more_ledgers.",
     )
-    data_dir: Path = Path(".fivenines/cfa")
+    data_dir: Annotated[Folder, Reload.REFUSED] = Path(".fivenines/cfa")
     objectives: Objectives = Objectives()
     alerts: Alerts = Field(
         Alerts(),
@@ -160,12 +175,12 @@ class CfaConfig(Frozen):
         description="The number of false pages per year that you tolerate, in total for everything monitored. A "
         "lower number means that more evidence is needed before a page.",
     )
-    counters_feed: str | None = Field(
+    counters_feed: Url | None = Field(
         None,
         description="The URL of the collector whose per-table request counters the alarm engine evaluates (see "
         "docs/dynamodb/tables.md). By default, these counters are not evaluated.",
     )
-    table_groups: str | None = Field(
+    table_groups: Annotated[str | None, Form.PATTERN] = Field(
         None,
         description="A regular expression that sorts tables into groups, whose counts are also added up. It is "
         "searched for in each table's name, and the first capture group is the name of the table's "
@@ -177,13 +192,13 @@ class CfaConfig(Frozen):
         "canary hosts see at once. Failures on different hosts are then not treated as independent "
         "evidence.",
     )
-    burn_rate_rules: str = Field(
+    burn_rate_rules: Annotated[str, File.MENTIONED] = Field(
         "none",
         description="Multi-window burn-rate rules that alert in addition to the default detector. Write none, "
         "builtin, or the path of a file like cfa/config/burn_rates.yaml.",
     )
     durability: DurabilityConfig = DurabilityConfig()
-    destinations: tuple[Destination, ...] = ()
+    destinations: Annotated[tuple[Destination, ...], NeededBy.NOTIFICATIONS] = ()
     dedup_prefix: str = Field(
         "",
         pattern="^[!-~]{0,64}$",
@@ -207,22 +222,22 @@ class CfaConfig(Frozen):
     reports: tuple[ReportConfig, ...] = Field(
         (), description="Several reports. They are filled in from the top-level `report` section if that is a list."
     )
-    heartbeat: Heartbeat | None = None
+    heartbeat: Annotated[Heartbeat | None, NeededBy.NOTIFICATIONS] = None
     pair: Pair | None = Field(
         None,
         description="The settings for running two alarm engines as an active/standby pair. By default, the engine "
         "runs alone.",
     )
     mitigation: MitigationConfig = MitigationConfig()
-    read_token_file: Path | None = Field(
+    read_token_file: TokenFile | None = Field(
         None, description="The file with the token needed to read from the alarm engine. If unset, everyone may read."
     )
-    operator_token_file: Path | None = Field(
+    operator_token_file: TokenFile | None = Field(
         None,
         description="The file with the token needed to acknowledge, resolve and silence incidents. If unset, only "
         "programs on this machine may do so.",
     )
-    console_url: str = Field(
+    console_url: Url = Field(
         "http://127.0.0.1:8080", description="The base URL of the console, used for the links in pages."
     )
     matrix_cells: int = Field(

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, Field
 
 from cfa.config.destinations import Frozen
+from fivenines_core.model.settings import Holds, Public
 
 _CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 """Line breaks, terminal escapes and overrides of the writing direction. Joiners, which some scripts need, are allowed."""
@@ -31,7 +32,24 @@ Line = Annotated[str, Field(max_length=60), AfterValidator(_validate_line)]
 Link = Annotated[str, Field(max_length=500), AfterValidator(_validate_link)]
 
 
-class AlertSettings(Frozen):
+class ServiceSettings(Frozen):
+    """Settings that are written alike in a service, in ``defaults`` and in ``cfa.alerts``. None means not set."""
+
+    quorum: int | None = Field(
+        None,
+        ge=1,
+        description="How many canary locations must see a check fail before it pages. Defaults to a majority of "
+        "the locations.",
+    )
+    runbook: Annotated[Link | None, Holds.PUBLIC] = Field(
+        None, description="The URL of the instructions that pages link to, such as https://wiki.example/shop."
+    )
+    owner: Annotated[Line | None, Holds.PUBLIC] = Field(
+        None, description="The team or person responsible for the service, named in pages."
+    )
+
+
+class AlertSettings(ServiceSettings):
     """The delay before a service pages, the interval between reminders, and its runbook and owner."""
 
     page_after_seconds: float | None = Field(
@@ -40,27 +58,19 @@ class AlertSettings(Frozen):
         description="How long the service must be down before it pages. If unset, the time is derived from the "
         "service's availability objective.",
     )
-    quorum: int | None = Field(
-        None,
-        ge=1,
-        description="How many canary locations must see a failure before the service pages. Defaults to a "
-        "majority of the locations.",
-    )
     remind_seconds: float | None = Field(
         None,
         ge=0,
         description="The time between repeats of an unacknowledged page. Defaults to one hour; 0 turns repeats off.",
     )
-    runbook: Link | None = Field(None, description="The URL of the instructions that pages link to.")
-    owner: Line | None = Field(None, description="The team or person responsible for the service.")
 
 
 class ServiceAlertSettings(AlertSettings):
     """The alert settings of one service. Those that are not set come from ``cfa.alerts.default``."""
 
-    title: Line | None = Field(None, description="The name that people read, in any language.")
-    team: str = Field("", description="The team under which the service is listed. It does not affect routing.")
-    needs: tuple[str, ...] = Field((), description="The services that this service depends on.")
+    title: Annotated[Line | None, Holds.PUBLIC] = Field(None, description="The name that people read, in any language.")
+    team: Public = Field("", description="The team under which the service is listed. It does not affect routing.")
+    needs: tuple[Public, ...] = Field((), description="The services that this service depends on.")
 
 
 class Alerts(Frozen):
@@ -68,4 +78,9 @@ class Alerts(Frozen):
 
     default: AlertSettings = AlertSettings()
     services: dict[str, ServiceAlertSettings] = Field({}, description="Maps a service to its own alert settings.")
-    teams: dict[str, Line] = Field({}, description="Maps a team to its title.")
+    teams: Annotated[dict[str, Line], Holds.PUBLIC] = Field({}, description="Maps a team to its title.")
+
+    def of(self, service: str) -> ServiceAlertSettings:
+        """Return a service's settings, with the defaults where it has none of its own."""
+        own = self.services.get(service) or ServiceAlertSettings()
+        return own.model_copy(update={name: value for name, value in self.default if getattr(own, name) is None})

@@ -10,9 +10,10 @@ from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
 from cfa.config.destinations import Frozen
 from fivenines_core.io.quantities import parse_duration
+from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.validation_errors import explain_errors
 from fivenines_core.io.yaml_tree import parse_document
-from fivenines_core.io.yaml_values import shape_of, values_of
+from fivenines_core.io.yaml_values import values_of
 
 LONGEST_SECONDS = 30 * 86_400
 

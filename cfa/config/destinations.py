@@ -8,43 +8,93 @@ import hashlib
 import re
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Literal, Self
+from typing import TYPE_CHECKING, Annotated, Literal, NamedTuple, Self
 from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 from cfa.config.hours import Hours
 from fivenines_core.model.listening import is_loopback
+from fivenines_core.model.settings import (
+    CaFile,
+    CertificateFile,
+    File,
+    Form,
+    Holds,
+    Host,
+    KeyFile,
+    Public,
+    SecretFile,
+    TokenFile,
+    Url,
+)
 
-DestinationKind = Literal["log", "webhook", "alertmanager", "pagerduty", "slack", "smtp", "apprise"]
 NotifiedSeverity = Literal["page", "ticket"]
 
 PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue"
 LOG_NAME = "log"
 
 _ACCESS_FIELDS = ("token_file", "username", "password_file", "ca_file", "certificate_file", "key_file", "tenant")
-_REQUIRED_FIELDS: dict[DestinationKind, tuple[tuple[str, ...], ...]] = {
-    "log": (),
-    "webhook": (("url", "url_file"),),
-    "alertmanager": (("url", "url_file"),),
-    "pagerduty": (("routing_key_file", "routing_key"),),
-    "slack": (("url_file", "url"),),
-    "smtp": (("smtp",),),
-    "apprise": (("url_file", "url"),),
-}
-"""For each kind, groups of fields of which exactly one must be set."""
-_OPTIONAL_FIELDS: dict[DestinationKind, tuple[str, ...]] = {
-    "log": ("url",),
-    "webhook": (*_ACCESS_FIELDS, "secret_file"),
-    "alertmanager": _ACCESS_FIELDS,
-    "pagerduty": ("url", "ca_file"),
-    "slack": ("ca_file",),
-    "smtp": (),
-    "apprise": (),
-}
-_CONNECTION_FIELDS = (*_ACCESS_FIELDS, "url", "url_file", "secret_file", "routing_key_file", "routing_key", "smtp")
-BATCHING_KINDS: frozenset[DestinationKind] = frozenset({"slack", "smtp", "apprise"})
-"""Kinds that can report several incidents in one message. The others track each incident by its own id."""
+_ADDRESS_FIELDS = (*_ACCESS_FIELDS, "url", "url_file", "secret_file", "routing_key_file", "routing_key", "smtp")
+"""The order of the fields in :attr:`Destination.address`, which is stored. Never change it."""
+
+
+class KindTraits(NamedTuple):
+    """Everything that is known about a kind of destination outside its own module."""
+
+    module: str
+    """The module in ``cfa/delivery/destinations`` whose ``build`` returns the client."""
+    title: str
+    shorthand: str
+    """The description of the text that follows the kind's name in ``notify``."""
+    address: tuple[str, ...]
+    """The fields of which exactly one is set. That text fills the first or, if it is no file's name, the second."""
+    options: tuple[str, ...] = ()
+    is_secret: bool = False
+    """True if whoever knows the address can send to it."""
+    is_http: bool = True
+    """False if its URL may have another scheme, or be a path."""
+    reader: Literal["people", "pager", "program"] = "program"
+    """People get several incidents in one message, and a link to acknowledge. A pager tracks each by its id."""
+
+    @property
+    def has_secret_url(self) -> bool:
+        """True if the URL is never shown."""
+        return self.is_secret and "url" in self.address
+
+
+KINDS = {
+    "slack": KindTraits(
+        "slack", "Slack", "The file with the Slack webhook's URL, or the URL as ${NAME}.",
+        ("url_file", "url"), ("ca_file",), is_secret=True, reader="people",
+    ),
+    "webhook": KindTraits(
+        "webhook", "webhook", "The URL that notifications are posted to.",
+        ("url", "url_file"), (*_ACCESS_FIELDS, "secret_file"),
+    ),
+    "alertmanager": KindTraits(
+        "alertmanager", "Alertmanager", "The URL of the Alertmanager.",
+        ("url", "url_file"), _ACCESS_FIELDS, reader="pager",
+    ),
+    "pagerduty": KindTraits(
+        "pagerduty", "PagerDuty", "The file with PagerDuty's routing key, or the key as ${NAME}.",
+        ("routing_key_file", "routing_key"), ("url", "ca_file"), is_secret=True, reader="pager",
+    ),
+    "smtp": KindTraits(
+        "mail", "mail", "A mail address, or a mapping with the keys `to` and `server`.", ("smtp",), reader="people"
+    ),
+    "apprise": KindTraits(
+        "by_apprise", "Apprise", "The file with the Apprise URL, or the URL as ${NAME}.",
+        ("url_file", "url"), is_secret=True, is_http=False, reader="people",
+    ),
+    "log": KindTraits("log", "log", "The path of a log file to write notifications to.", (), ("url",), is_http=False),
+}  # fmt: skip
+_CONNECTION_FIELDS = {name for traits in KINDS.values() for name in (*traits.address, *traits.options)}
+
+if TYPE_CHECKING:
+    DestinationKind = str
+else:
+    DestinationKind = Literal[tuple(KINDS)]
 
 
 class Frozen(BaseModel):
@@ -71,7 +121,7 @@ def is_mail_address(text: str) -> bool:
 class SmtpConfig(Frozen):
     """A mail server. The certificate is always verified; ``plain`` is for a server on this machine."""
 
-    host: str = "127.0.0.1"
+    host: Host = "127.0.0.1"
     port: int | None = Field(
         None,
         ge=1,
@@ -80,14 +130,16 @@ class SmtpConfig(Frozen):
         validate_default=True,
     )
     security: Literal["starttls", "tls", "plain"] = "starttls"
-    ca_file: Path | None = Field(
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the mail server's certificate. Defaults to the system's CAs."
     )
     username: str | None = None
-    password_file: Path | None = None
-    password: str | None = Field(None, repr=False, description="The password, as ${NAME}, instead of password_file.")
-    sender: str = Field(description="The From address of the mails.")
-    recipients: tuple[str, ...] = Field(min_length=1, max_length=50)
+    password_file: TokenFile | None = None
+    password: Annotated[str | None, Holds.SECRET] = Field(
+        None, repr=False, description="The password, as ${NAME}, instead of password_file."
+    )
+    sender: Public = Field(description="The From address of the mails.")
+    recipients: tuple[Public, ...] = Field(min_length=1, max_length=50)
 
     @field_validator("recipients")
     @classmethod
@@ -111,14 +163,16 @@ class SmtpConfig(Frozen):
 class Access(Frozen):
     """Credentials and TLS settings for an HTTP receiver."""
 
-    token_file: Path | None = Field(None, description="The file with a bearer token to send to the receiver.")
+    token_file: TokenFile | None = Field(None, description="The file with a bearer token to send to the receiver.")
     username: str | None = Field(None, description="The user name for HTTP basic authentication.")
-    password_file: Path | None = None
-    ca_file: Path | None = Field(
+    password_file: TokenFile | None = None
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the receiver's certificate. Defaults to the system's CAs."
     )
-    certificate_file: Path | None = Field(None, description="The client certificate, if the receiver requires one.")
-    key_file: Path | None = None
+    certificate_file: CertificateFile | None = Field(
+        None, description="The client certificate, if the receiver requires one."
+    )
+    key_file: KeyFile | None = None
     tenant: str = Field(
         "", pattern=r"^[!-~]*$", description="The Mimir or Cortex tenant, which is sent in the X-Scope-OrgID header."
     )
@@ -142,22 +196,24 @@ class Destination(Access):
     """A destination for notifications. The ``log`` destination always exists as well, and receives everything."""
 
     kind: DestinationKind
-    name: str = Field(
+    name: Public = Field(
         "",
         pattern=r"^[A-Za-z0-9_.-]{0,64}$",
         description="The name by which routes and metrics refer to this destination. Defaults to the "
         "destination's kind.",
     )
-    team: str = Field(
+    team: Public = Field(
         "", description="The team that it belongs to. It then gets only escalations, unless a route names it."
     )
-    url: str = ""
-    url_file: Path | None = Field(
+    url: Annotated[str, Form.URL_OR_PATH] = ""
+    url_file: Annotated[Path, File.URL] | None = Field(
         None, description="The file with the URL, for a URL that is a secret, as those of Slack and Apprise are."
     )
-    secret_file: Path | None = Field(None, description="The file with the secret used to sign webhook requests.")
-    routing_key_file: Path | None = Field(None, description="The file with PagerDuty's integration key.")
-    routing_key: str | None = Field(None, repr=False, description="The key, as ${NAME}, instead of routing_key_file.")
+    secret_file: SecretFile | None = Field(None, description="The file with the secret used to sign webhook requests.")
+    routing_key_file: TokenFile | None = Field(None, description="The file with PagerDuty's integration key.")
+    routing_key: Annotated[str | None, Holds.SECRET] = Field(
+        None, repr=False, description="The key, as ${NAME}, instead of routing_key_file."
+    )
     smtp: SmtpConfig | None = None
     severities: tuple[NotifiedSeverity, ...] = Field(
         (),
@@ -204,20 +260,22 @@ class Destination(Access):
     @model_validator(mode="after")
     def _check_fields_for_kind(self) -> Self:
         present = {name for name in _CONNECTION_FIELDS if getattr(self, name) not in ("", None)}
-        needed = _REQUIRED_FIELDS[self.kind]
-        for group in needed:
-            if len(present & set(group)) != 1:
-                raise ValueError(f"a destination of kind {self.kind} needs {' or '.join(group)}")
-        unexpected = present - {name for group in needed for name in group} - set(_OPTIONAL_FIELDS[self.kind])
-        if unexpected:
+        traits = self.traits
+        if traits.address and len(present.intersection(traits.address)) != 1:
+            raise ValueError(f"a destination of kind {self.kind} needs {' or '.join(traits.address)}")
+        if unexpected := present.difference(traits.address, traits.options):
             raise ValueError(f"a destination of kind {self.kind} has no {', '.join(sorted(unexpected))}")
-        if self.kind not in ("log", "apprise") and self.url:
+        if traits.is_http and self.url:
             checked_url(self.url)
-        if self.group_seconds and self.kind not in BATCHING_KINDS:
-            raise ValueError(
-                f"group_seconds is for {', '.join(sorted(BATCHING_KINDS))}: {self.kind} knows incidents one by one"
-            )
+        if self.group_seconds and traits.reader != "people":
+            batching = sorted(kind for kind, each in KINDS.items() if each.reader == "people")
+            raise ValueError(f"group_seconds is for {', '.join(batching)}: {self.kind} knows incidents one by one")
         return self
+
+    @property
+    def traits(self) -> KindTraits:
+        """The traits of its kind."""
+        return KINDS[self.kind]
 
     @property
     def address(self) -> str:
@@ -225,7 +283,8 @@ class Destination(Access):
 
         The first tells it from other destinations. The second stays the same if its files move to another folder.
         """
-        fields = [getattr(self, name) for name in _CONNECTION_FIELDS if self.kind != "log"]
+        names = dict.fromkeys((*_ADDRESS_FIELDS, *self.traits.address, *self.traits.options))
+        fields = [getattr(self, name) for name in names if self.kind != "log"]
         if smtp := self.smtp:
             fields = [smtp.host, smtp.port, *sorted(map(str.lower, smtp.recipients))]
         portable = [field.name if isinstance(field, Path) else field for field in fields]
@@ -260,7 +319,7 @@ class Route(Frozen):
     categories: tuple[str, ...] = Field(
         (), description="The categories of incident that match: availability, latency, durability or monitoring."
     )
-    to: tuple[str, ...] = Field(
+    to: tuple[Public, ...] = Field(
         min_length=1, description="The names of the destinations that receive the matching incidents."
     )
     ticket_hours: Hours | None = Field(
@@ -274,15 +333,17 @@ class Escalation(Frozen):
     after_seconds: float = Field(
         gt=0, description="How long a page may stay unacknowledged before these destinations are notified."
     )
-    to: tuple[str, ...] = Field(min_length=1)
-    services: tuple[str, ...] = Field((), description="The services whose pages are escalated. By default, all are.")
+    to: tuple[Public, ...] = Field(min_length=1)
+    services: tuple[Public, ...] = Field((), description="The services whose pages are escalated. By default, all are.")
 
 
 class Heartbeat(Access):
     """A heartbeat to an external dead man's switch, sent only while the alarm engine is evaluating results."""
 
-    url: str = ""
-    url_file: Path | None = Field(None, description="The file with the URL, if the URL is a secret.")
+    url: Url = ""
+    url_file: Annotated[Path, File.URL] | None = Field(
+        None, description="The file with the URL, if the URL is a secret."
+    )
     every_seconds: float = Field(60.0, ge=1)
     kind: Literal["ping", "alertmanager"] = Field(
         "ping",
@@ -302,16 +363,16 @@ class Heartbeat(Access):
 class Pair(Frozen):
     """An active/standby pair of alarm engines: the standby replicates the active one and takes over if it fails."""
 
-    name: str = Field(
+    name: Public = Field(
         pattern=r"^[A-Za-z0-9_.-]{1,64}$",
         description="The name of this alarm engine, which must differ from that of the other engine.",
     )
-    peer: str = Field(description="The URL of the other engine's API, such as https://cfa-2.example:8082.")
-    token_file: Path = Field(description="The file with the secret that both engines share.")
+    peer: Url = Field(description="The URL of the other engine's API, such as https://cfa-2.example:8082.")
+    token_file: TokenFile = Field(description="The file with the secret that both engines share.")
     lease_seconds: float = Field(
         6.0, ge=2, le=15, description="The standby takes over after the active engine has been silent for this long."
     )
-    ca_file: Path | None = Field(
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the other engine's certificate. Defaults to the system's CAs."
     )
 

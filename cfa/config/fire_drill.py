@@ -1,10 +1,11 @@
 """Settings for fire drills: scheduled test pages that check that paging works and is fast enough."""
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field, model_validator
 
 from cfa.config.destinations import Frozen
+from fivenines_core.model.settings import Holds
 from fivenines_core.model.time_zones import TimeZone
 
 Day = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
@@ -19,7 +20,7 @@ class FireDrill(Frozen):
         pattern=r"^([01]\d|2[0-3]):[0-5]\d$",
         description="The time of day at which the test page is sent.",
     )
-    time_zone: TimeZone = Field(
+    time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC", description="The time zone of `at` and `days`. If omitted, the top-level `time_zone` applies."
     )
     days: tuple[Day, ...] = Field(

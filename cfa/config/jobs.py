@@ -1,12 +1,12 @@
 """Settings of the jobs that report by heartbeat: the ``cfa.jobs`` section of ``fivenines.yaml`` (pure)."""
 
-from pathlib import Path
 from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
 from cfa.config.destinations import Frozen
 from fivenines_core.model.job_schedule import JobSchedule, validate_cron
+from fivenines_core.model.settings import Holds, TokenFile
 from fivenines_core.model.time_zones import TimeZone
 
 DEFAULT_GRACE_SECONDS = 3_600.0
@@ -17,13 +17,17 @@ class JobSettings(Frozen):
     """The schedule of a job's pings, and the token that identifies it."""
 
     every_seconds: float | None = Field(None, gt=0, description="The time from one successful ping to the next.")
-    cron: Cron | None = Field(None, description="The job's schedule as a cron expression, instead of every_seconds.")
-    time_zone: TimeZone | None = Field(None, description="The time zone of cron. Defaults to cfa.time_zone.")
+    cron: Annotated[Cron | None, Holds.PUBLIC] = Field(
+        None, description="The job's schedule as a cron expression, instead of every_seconds."
+    )
+    time_zone: Annotated[TimeZone | None, Holds.PUBLIC] = Field(
+        None, description="The time zone of cron. Defaults to cfa.time_zone."
+    )
     grace_seconds: float = Field(DEFAULT_GRACE_SECONDS, gt=0, description="How late a ping may be before it pages.")
     methods: Literal["POST"] | None = Field(
         None, description="POST refuses other requests, such as a link preview's. By default GET and HEAD count too."
     )
-    token_file: Path | None = Field(None, description="The file with the token in the job's ping URL.")
+    token_file: TokenFile | None = Field(None, description="The file with the token in the job's ping URL.")
     token_sha256: str | None = Field(
         None, pattern="^[0-9a-f]{64}$", repr=False, description="The token's SHA-256 digest, instead of token_file."
     )

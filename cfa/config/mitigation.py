@@ -1,9 +1,11 @@
 """Settings for automatic mitigation: the hooks to call for an incident, and the limits on calling them (pure)."""
 
 from pathlib import Path
-from typing import Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
+
+from fivenines_core.model.settings import File, Holds, Public, TokenFile, Url
 
 ScopeKind = Literal["zone", "router", "version", "endpoint", "zone_endpoint", "node", "table", "partition"]
 
@@ -18,12 +20,14 @@ class Hook(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    name: str = Field(pattern=r"^[a-z0-9][a-z0-9-]{0,63}$")
+    name: Public = Field(pattern=r"^[a-z0-9][a-z0-9-]{0,63}$")
     on: ScopeKind
-    command: tuple[str, ...] = ()
-    url: str = ""
-    socket: Path | None = Field(None, description="A Unix socket through which to connect to url.")
-    token_file: Path | None = Field(None, description="The file with a bearer token to send to url.")
+    command: Annotated[tuple[str, ...], File.MENTIONED, Holds.COMMAND] = ()
+    url: Url = ""
+    socket: Annotated[Path, File.NONE] | None = Field(
+        None, description="A Unix socket through which to connect to url."
+    )
+    token_file: TokenFile | None = Field(None, description="The file with a bearer token to send to url.")
     timeout_seconds: float = Field(10.0, gt=0, le=120)
     undo: bool = Field(
         True,

@@ -5,13 +5,13 @@ import hashlib
 import importlib.util
 import json
 import re
-from pathlib import Path
 from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 
 from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
 from cfa.config.hours import WEEKDAYS
+from fivenines_core.model.settings import Folder, Holds, Public, Url
 from fivenines_core.model.time_zones import TimeZone
 
 Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]
@@ -40,7 +40,7 @@ def _split_formats(value: Any) -> Any:
 class Receiver(Frozen):
     """One receiver of the report: mail addresses, a mail server, a folder or an S3 bucket."""
 
-    addresses: Annotated[tuple[str, ...], BeforeValidator(_split_items)] = Field(
+    addresses: Annotated[tuple[str, ...], BeforeValidator(_split_items), Holds.PUBLIC] = Field(
         (),
         description="The mail addresses to send the report to. The mail goes through the server of the first mail "
         "destination for notifications, or else through this machine's mail server.",
@@ -48,14 +48,14 @@ class Receiver(Frozen):
     smtp: SmtpConfig | None = Field(
         None, description="A separate mail server, with its recipients, through which to send the report."
     )
-    folder: Path | None = None
+    folder: Folder | None = None
     bucket: str | None = Field(
         None,
         pattern=r"^s3://[^/@?\s]+(/.*)?$",
         description="The S3 location to upload the report to, as s3://BUCKET/PREFIX.",
     )
-    endpoint_url: str | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
-    region: str | None = Field(None, description="The region of the bucket.")
+    endpoint_url: Url | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
+    region: Public | None = Field(None, description="The region of the bucket.")
 
     @model_validator(mode="after")
     def _check_single_target(self) -> Self:
@@ -74,12 +74,12 @@ class Receiver(Frozen):
 class Schedule(Frozen):
     """The time at which the report of the last week or month is written, and its form."""
 
-    every: str = Field(
+    every: Public = Field(
         "monday 08:00",
         description="The weekday and time at which last week's report is written, such as monday 08:00. "
         "With month, or month 09:30, last month's report is written on the first day of each month.",
     )
-    time_zone: TimeZone = Field(
+    time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC",
         description="The time zone of the schedule and of the report's weeks and days. If omitted, the top-level "
         "`time_zone` applies.",
@@ -91,7 +91,7 @@ class Schedule(Frozen):
             "the pdf extra is installed.",
         )
     )
-    title: str = Field("", max_length=100, description="The report's heading, which also begins the mail's subject.")
+    title: Public = Field("", max_length=100, description="The report's heading, which also begins the mail's subject.")
     public: bool = Field(
         False,
         description="Set this for a report to customers. It then holds no note, response, address or other service.",
@@ -120,7 +120,7 @@ class ReportConfig(Schedule):
     """One scheduled report. The console lists it whether or not it has receivers."""
 
     to: tuple[Receiver, ...] = ()
-    services: tuple[str, ...] = Field(
+    services: tuple[Public, ...] = Field(
         (),
         description="The services that the report lists even if they have no data. This is filled in from the "
         "top-level `services` section.",

@@ -43,7 +43,7 @@ class Routes:
         self._by_address = {address: name for name, address in reversed(self.addresses.items())}
         self.aliases = {name: self._by_address[address] for name, address in self.addresses.items()}
         """Maps each name to the one under which its address is notified."""
-        self.pagers = {name for name, each in configured.items() if each.kind in ("alertmanager", "pagerduty")}
+        self.pagers = {name for name, each in configured.items() if each.traits.reader == "pager"}
         self.fallbacks = {
             self.aliases[name]: each for name, each in reversed(list(configured.items())) if each.fallback
         }

@@ -92,6 +92,13 @@ WORDING = {
         "correct the file, or undo the change; `fivenines config check` lists its mistakes",
         "accepted again",
     ),
+    TroubleKind.DESTINATION_UNUSABLE: Wording(
+        "destination of fivenines",
+        "fivenines cannot use a destination",
+        "Pages for it would wait until it is repaired.",
+        "supply or correct its file; `fivenines config check --ask` then sends a test page",
+        "usable again",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

@@ -14,8 +14,6 @@ from cfa.incidents.notification import Notification
 from fivenines_core.model.renames import Renames
 
 LINK_SECONDS = 86_400
-KINDS = ("slack", "smtp", "apprise")
-"""The destinations that people read. Logs and programs get no link, and pagers have their own acknowledgement."""
 
 
 class SignedLink(NamedTuple):

@@ -5,6 +5,8 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from fivenines_core.model.settings import Folder, NeededBy, Public, SecretFile, TokenFile, Url
+
 
 class Frozen(BaseModel):
     """Configuration is read once and never changed."""
@@ -17,7 +19,7 @@ class TableConfig(Frozen):
 
     model_config = ConfigDict(validate_by_name=True, serialize_by_alias=True)
 
-    name: str
+    name: Public
     partitions: int = Field(3, ge=1, le=64)
     sort_key: bool = True
     global_mode: Literal["eventual", "strong"] | None = Field(
@@ -35,7 +37,7 @@ class Credential(Frozen):
     """An access key that may sign requests."""
 
     access_key_id: str
-    secret_access_key_file: Path
+    secret_access_key_file: TokenFile
 
 
 class TimingConfig(Frozen):
@@ -56,12 +58,12 @@ class ArchiveConfig(Frozen):
     store: Literal["directory", "s3", "off"] = Field(
         "directory", description="off: nothing is archived, no point-in-time restore"
     )
-    directory: Path | None = Field(None, description="directory: the folder; none: 'archive' beside data_dir")
+    directory: Folder | None = Field(None, description="directory: the folder; none: 'archive' beside data_dir")
     bucket: str | None = Field(None, description="s3")
     prefix: str = Field("", description="s3: names begin with it")
-    endpoint_url: str | None = Field(None, description="s3: another store than Amazon's that speaks its protocol")
-    region: str | None = Field(None, description="s3")
-    credentials_file: Path | None = Field(
+    endpoint_url: Url | None = Field(None, description="s3: another store than Amazon's that speaks its protocol")
+    region: Public | None = Field(None, description="s3")
+    credentials_file: SecretFile | None = Field(
         None, description="s3: in the format of ~/.aws/credentials; none: the usual environment"
     )
     seal_seconds: float = Field(10.0, gt=0, description="an entry waits at most so long for others to be archived with")
@@ -136,12 +138,12 @@ class AdmissionConfig(Frozen):
 class ClusterConfig(Frozen):
     """One region: zones, routers, storage nodes, names, tables."""
 
-    region: str = "local"
+    region: Public = "local"
     regions: tuple[Annotated[str, Field(pattern=r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")], ...] = Field(
         (), max_length=5, description="the regions of global tables; `region` is one of them, by default the first"
     )
     witness: str | None = Field(None, description="one of three regions that votes, but serves no global table")
-    zones: tuple[str, ...] = ("az1", "az2", "az3")
+    zones: Annotated[tuple[Public, ...], NeededBy.ALL] = ("az1", "az2", "az3")
     routers_per_zone: int = Field(2, ge=1, le=8)
     nodes_per_zone: int = Field(3, ge=1, le=8)
     loopback: Literal["auto", "many", "single"] = Field(
@@ -158,10 +160,10 @@ class ClusterConfig(Frozen):
     metrics_port: int = Field(9100, description="/metrics of every storage node")
     dns_port: int = Field(10053, description="UDP and TCP, on 127.0.0.1")
     dns_admin_port: int = Field(10054)
-    data_dir: Path = Field(Path(".fivenines/cluster"))
-    certificates_dir: Path = Field(Path(".fivenines/certificates"))
-    admin_token_file: Path | None = None
-    transport_token_file: Path | None = Field(None, description="shared secret of the zones' transport")
+    data_dir: Folder = Field(Path(".fivenines/cluster"))
+    certificates_dir: Folder = Field(Path(".fivenines/certificates"))
+    admin_token_file: TokenFile | None = None
+    transport_token_file: TokenFile | None = Field(None, description="shared secret of the zones' transport")
     tables: tuple[TableConfig, ...] = (
         TableConfig(name="canary", partitions=9),
         TableConfig(name="orders", partitions=3, write_units_per_partition=100, read_units_per_partition=300),

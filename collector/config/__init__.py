@@ -11,7 +11,7 @@ The settings use these terms:
 """
 
 from pathlib import Path
-from typing import Self
+from typing import Annotated, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 from pydantic.json_schema import SkipJsonSchema
@@ -20,6 +20,19 @@ from collector.config.customers import CustomersConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from collector.config.remote_write import RemoteWriteConfig
 from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
+from fivenines_core.model.settings import (
+    CaFile,
+    CertificateFile,
+    Folder,
+    Form,
+    Host,
+    KeyFile,
+    NeededBy,
+    Public,
+    Reload,
+    TokenFile,
+    Url,
+)
 
 
 class HistoryConfig(BaseModel):
@@ -32,15 +45,15 @@ class HistoryConfig(BaseModel):
         description="If true, finished hours are exported to Parquet files. If false, all counts stay in the "
         "ledger's SQLite file.",
     )
-    url: str | None = Field(
+    url: Annotated[str, Form.URL_OR_PATH] | None = Field(
         None,
         description="The location of the Parquet files: s3://BUCKET/PREFIX, file:///PATH or a path. Defaults to "
         "the folder `history` in data_dir.",
     )
-    endpoint_url: str | None = Field(
+    endpoint_url: Url | None = Field(
         None, description="With an s3:// url, the URL of an S3-compatible store other than Amazon's."
     )
-    region: str | None = Field(None, description="With an s3:// url, the region of the bucket.")
+    region: Public | None = Field(None, description="With an s3:// url, the region of the bucket.")
     local_seconds: float = Field(
         8 * 86400.0,
         gt=0,
@@ -54,37 +67,37 @@ class CollectorConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    host: str = Field("127.0.0.1", description="The address to listen on.")
+    host: Host = Field("127.0.0.1", description="The address to listen on.")
     port: int = Field(8081, ge=1, le=65535, description="The TCP port to listen on.")
-    data_dir: Path = Field(
+    data_dir: Annotated[Folder, Reload.REFUSED] = Field(
         Path(".fivenines/collector"),
         description="The folder that holds the ledger, the collector's database of request counts.",
     )
     renamed: SkipJsonSchema[dict[str, str]] = {}
     """Maps each former name of a service to its current name. It is derived from ``was``."""
-    token_file: Path | None = Field(
+    token_file: TokenFile | None = Field(
         None,
         description="The file with the bearer token that clients must present to write or read. If unset, only "
         "programs on this machine may write.",
     )
-    read_token_file: Path | None = Field(
+    read_token_file: TokenFile | None = Field(
         None, description="The file with a second token, which only allows reading. Requires token_file."
     )
-    tls_certificate_file: Path | None = Field(
+    tls_certificate_file: CertificateFile | None = Field(
         None, description="The collector's TLS certificate, with its chain. If unset, the collector serves plain HTTP."
     )
-    tls_key_file: Path | None = Field(None, description="The private key of the TLS certificate.")
-    client_ca_file: Path | None = Field(
+    tls_key_file: KeyFile | None = Field(None, description="The private key of the TLS certificate.")
+    client_ca_file: CaFile | None = Field(
         None,
         description="If set, clients must present a certificate issued by the CA in this file (mutual TLS). "
         "Requires tls_certificate_file.",
     )
-    scrape: tuple[ScrapeTarget, ...] = Field(
+    scrape: Annotated[tuple[ScrapeTarget, ...], NeededBy.SCRAPES] = Field(
         (),
         description="The /metrics pages to scrape from the servers of the bundled demo database. `fivenines up` "
         "fills this in when it runs that database.",
     )
-    service_counters: tuple[ServiceCounters, ...] = Field(
+    service_counters: Annotated[tuple[ServiceCounters, ...], NeededBy.SCRAPES] = Field(
         (),
         description="The request counters to scrape from the servers of your own services. This is filled in from "
         "the top-level `services` section.",

@@ -4,6 +4,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from fivenines_core.model.settings import Host, Public
 from fivenines_core.wire.observation import Outcome
 
 
@@ -12,14 +13,14 @@ class CustomerConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    name: str = Field(min_length=1, max_length=255, description="The customer's name in statistics and reports.")
+    name: Public = Field(min_length=1, max_length=255, description="The customer's name in statistics and reports.")
     ids: tuple[str, ...] = Field(
         (),
         description="The ids by which the customer's applications identify themselves: AWS_CSM_CLIENT_ID, "
         "service.name (OTLP) or job (remote write). The customer's name always matches too.",
     )
-    table: str = Field("", max_length=255, description="The table to assume when an application reports none.")
-    zone: str = Field("", max_length=255, description="The zone to assume when an application reports none.")
+    table: Public = Field("", max_length=255, description="The table to assume when an application reports none.")
+    zone: Public = Field("", max_length=255, description="The zone to assume when an application reports none.")
 
 
 class CounterRule(BaseModel):
@@ -79,7 +80,7 @@ class CustomersConfig(BaseModel):
         description="The maximum number of tables that are counted separately for each customer. Further tables "
         "are counted together as 'other'.",
     )
-    csm_host: str = Field(
+    csm_host: Host = Field(
         "127.0.0.1",
         description="The address on which to receive the AWS SDKs' client-side monitoring (CSM) events. The "
         "events contain access keys in clear text, so keep this a loopback address.",

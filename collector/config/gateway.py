@@ -2,12 +2,13 @@
 
 import re
 from pathlib import Path
-from typing import Self
+from typing import Annotated, Self
 from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 from fivenines_core.model.listening import ListenAddress
+from fivenines_core.model.settings import CertificateFile, Folder, KeyFile, NeededBy, Reload, Url
 
 DEFAULT_PORT = 8443
 
@@ -22,32 +23,32 @@ class GatewayConfig(BaseModel):
         description="The address to listen on: PORT for all addresses of this machine, or HOST:PORT. If unset, "
         "`fivenines up` opens no port for other locations.",
     )
-    url: str | None = Field(
+    url: Url | None = Field(
         None,
         description="The address at which canaries reach this gateway, such as https://mon.example:8443. Defaults "
         "to the listening address, or this machine's host name.",
     )
-    data_dir: Path | None = Field(
+    data_dir: Annotated[Folder | None, Reload.REFUSED, NeededBy.ALL] = Field(
         None,
         description="The folder for the list of locations and the generated certificate. Defaults to the folder "
         "`gateway` in state_dir.",
     )
-    certificate_file: Path | None = Field(
+    certificate_file: CertificateFile | None = Field(
         None,
         description="Your own certificate, with its chain. If unset, the gateway generates one, which the tokens pin.",
     )
-    key_file: Path | None = Field(None, description="The private key of certificate_file.")
+    key_file: KeyFile | None = Field(None, description="The private key of certificate_file.")
     tls: bool = Field(
         True,
         description="If false, the gateway serves plain HTTP to a proxy that terminates TLS with a certificate that "
         "the canaries trust. Requires url.",
     )
-    collector: str | None = Field(
+    collector: Url | None = Field(
         None,
         description="The URL of the one collector that receives the results. Defaults to the address in the "
         "`collector` section, whose token_file is used in either case.",
     )
-    peer: str | None = Field(
+    peer: Url | None = Field(
         None,
         description="In a pair, the URL of the other machine's gateway. The two share their locations, and canaries "
         "report to either. Both need the same token in collector.token_file.",

@@ -3,11 +3,12 @@
 Canaries send their results in batches. The stream can be split into shards, so that several collectors share the load.
 """
 
-from typing import Self
+from typing import Annotated, Self
 
 from pydantic import Field, model_validator
 
 from fivenines_core.io.nats_access import NatsAccess
+from fivenines_core.model.settings import Reload
 
 
 class JetStreamIntakeConfig(NatsAccess):
@@ -18,7 +19,7 @@ class JetStreamIntakeConfig(NatsAccess):
         pattern=r"^[A-Za-z0-9_-]{1,64}$",
         description="The name of the NATS stream, which is created if it does not exist.",
     )
-    shards: int = Field(
+    shards: Annotated[int, Reload.REFUSED] = Field(
         1,
         ge=1,
         le=1024,

@@ -1,10 +1,11 @@
 """Settings for pushing metrics by Prometheus remote write: ``collector.remote_write`` in ``fivenines.yaml``."""
 
 import re
-from pathlib import Path
-from typing import Self
+from typing import Annotated, Self
 
 from pydantic import BaseModel, ConfigDict, Field, HttpUrl, TypeAdapter, field_validator, model_validator
+
+from fivenines_core.model.settings import CaFile, CertificateFile, Holds, KeyFile, Public, TokenFile, Url
 
 _URL = TypeAdapter(HttpUrl)
 RESERVED = frozenset(
@@ -27,32 +28,32 @@ class RemoteWriteConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    name: str = Field(
+    name: Public = Field(
         pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$",
         description="A name for the receiver. It labels the receiver's metrics and identifies the record on disk "
         "of how much has been sent.",
     )
-    url: str = Field(description="The URL to push to. For Prometheus, this is http://HOST:9090/api/v1/write.")
-    labels: dict[str, str] = Field(
+    url: Url = Field(description="The URL to push to. For Prometheus, this is http://HOST:9090/api/v1/write.")
+    labels: Annotated[dict[str, str], Holds.PARAMETERS] = Field(
         default_factory=dict,
         description="Labels to add to every series, such as region and job. Unless you set the label `collector`, "
         "it is added with the name of this collector's ledger (its database).",
     )
-    headers: dict[str, str] = Field(
+    headers: Annotated[dict[str, str], Holds.PARAMETERS] = Field(
         default_factory=dict,
         description="Headers to send with every request, such as X-Scope-OrgID, which names the tenant in Mimir, "
         "Loki and Cortex.",
     )
-    bearer_token_file: Path | None = None
+    bearer_token_file: TokenFile | None = None
     username: str | None = None
-    password_file: Path | None = None
-    ca_file: Path | None = Field(
+    password_file: TokenFile | None = None
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the receiver's certificate. Defaults to the system's CAs."
     )
-    client_certificate_file: Path | None = Field(
+    client_certificate_file: CertificateFile | None = Field(
         None, description="The collector's client certificate, with its chain."
     )
-    client_key_file: Path | None = None
+    client_key_file: KeyFile | None = None
     step_seconds: float = Field(5.0, ge=0.1, le=60, description="The minimum time between two samples of a series.")
     samples_per_request: int = Field(5000, ge=1, le=100_000)
     shards: int = Field(4, ge=1, le=64, description="The number of requests that are sent in parallel.")

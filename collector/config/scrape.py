@@ -11,6 +11,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validat
 
 from collector.config.scrape_access import ScrapeAccess
 from collector.config.selector import parse_matchers, parse_selector
+from fivenines_core.model.settings import Public, Url
 
 
 def _validate_selector(text: str) -> str:
@@ -52,12 +53,12 @@ class ScrapeTarget(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    name: str
-    zone: str
+    name: Public
+    zone: Public
     role: str = Field(
         description="The kind of server: router or node for the bundled demo database, or server for your own service."
     )
-    url: str
+    url: Url
     access: ScrapeAccess | None = Field(None, description="The login, headers and TLS settings, if any are needed.")
 
 
@@ -116,7 +117,7 @@ class CountedRequests(BaseModel):
 class ServiceCounters(CountedRequests):
     """The request counters of one service's servers, and the targets to read them from."""
 
-    service: str = Field(min_length=1, max_length=64)
+    service: Public = Field(min_length=1, max_length=64)
     source: Literal["page", "prometheus"] = Field(
         "page",
         description="With page, the targets are the servers' own metrics pages. With prometheus, the targets are "

@@ -1,10 +1,11 @@
 """Settings with which the collector logs in to a metrics page or a Prometheus server (pure)."""
 
 import re
-from pathlib import Path
 from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, field_validator, model_validator
+
+from fivenines_core.model.settings import CaFile, CertificateFile, Holds, KeyFile, TokenFile
 
 _RESERVED_HEADERS = frozenset({"accept-encoding", "connection", "content-length", "transfer-encoding"})
 _REMOTE_WRITE_NAMES = {
@@ -34,24 +35,30 @@ class ScrapeAccess(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    token: Annotated[str, Field(min_length=1), AfterValidator(_bearer_token)] | None = Field(
+    token: Annotated[str, Field(min_length=1), AfterValidator(_bearer_token), Holds.SECRET] | None = Field(
         None, repr=False, description="A bearer token to send, usually as ${NAME}."
     )
-    token_file: Path | None = Field(None, description="The file with a bearer token to send.")
+    token_file: TokenFile | None = Field(None, description="The file with a bearer token to send.")
     username: str | None = Field(
         None, description="The user name for HTTP basic authentication. Requires password or password_file."
     )
-    password: str | None = Field(None, repr=False, description="The password of username, usually as ${NAME}.")
-    password_file: Path | None = Field(None, description="The file with the password of username.")
+    password: Annotated[str | None, Holds.SECRET] = Field(
+        None, repr=False, description="The password of username, usually as ${NAME}."
+    )
+    password_file: TokenFile | None = Field(None, description="The file with the password of username.")
     tenant: _HeaderValue | None = Field(
         None, description="The Mimir or Cortex tenant, which is sent in the X-Scope-OrgID header."
     )
-    headers: dict[str, _HeaderValue] = Field({}, repr=False, description="More headers to send with every request.")
-    ca_file: Path | None = Field(
+    headers: Annotated[dict[str, _HeaderValue], Holds.PARAMETERS] = Field(
+        {}, repr=False, description="More headers to send with every request."
+    )
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the server's certificate. Defaults to the system's CAs."
     )
-    certificate_file: Path | None = Field(None, description="The client certificate, if the server requires one.")
-    key_file: Path | None = Field(None, description="The key of the client certificate.")
+    certificate_file: CertificateFile | None = Field(
+        None, description="The client certificate, if the server requires one."
+    )
+    key_file: KeyFile | None = Field(None, description="The key of the client certificate.")
 
     @model_validator(mode="before")
     @classmethod

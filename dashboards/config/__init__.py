@@ -6,6 +6,8 @@ from typing import Annotated
 from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, field_validator
 from pydantic.json_schema import SkipJsonSchema
 
+from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
+
 
 class Frozen(BaseModel):
     """Base class for settings: immutable, and unknown keys are rejected."""
@@ -26,7 +28,7 @@ class ProxyLogin(Frozen):
         min_length=1, description="The addresses or networks from which these headers count."
     )
     operators: tuple[str, ...] = Field((), description="The users and groups that may act. Everybody else may read.")
-    token_file: Path | None = Field(
+    token_file: TokenFile | None = Field(
         None, description="The file of cfa.operator_token_file, with which the console acts for them. `up` sets it."
     )
 
@@ -39,30 +41,30 @@ class ProxyLogin(Frozen):
 class ConsoleConfig(Frozen):
     """Settings of the built-in web console, which displays data from the alarm engine's HTTP API."""
 
-    host: str = "127.0.0.1"
+    host: Host = "127.0.0.1"
     port: int = Field(8080, ge=1, le=65535)
-    cfa: str = "http://127.0.0.1:8082"
-    cfa_token_file: Path | None = Field(
+    cfa: Url = "http://127.0.0.1:8082"
+    cfa_token_file: TokenFile | None = Field(
         None,
         description="The file with the token for reading from the alarm engine. It is needed if "
         "cfa.read_token_file is set.",
     )
-    read_token_file: Path | None = Field(
+    read_token_file: TokenFile | None = Field(
         None, description="The file with the console's login password. If unset, no login is needed."
     )
     private: bool = Field(
         False, description="Whether reading needs a sign-in too, at the console and the alarm engine."
     )
     login: ProxyLogin | None = None
-    region: str | None = Field(None, description="The region that this console shows, as a key of `regions`.")
+    region: Public | None = Field(None, description="The region that this console shows, as a key of `regions`.")
     regions: dict[str, Annotated[str, Field(pattern="^https?://")]] = Field(
         {}, description="Maps each region to the URL of its console, for the links in the page header."
     )
     show_drills: bool = Field(
         False, description="Whether the home page says how to start a drill. It is turned on with the bundled store."
     )
-    status_title: str = Field("Service status", description="The heading of the /status page.")
-    status_logo_file: Path | None = Field(
+    status_title: Public = Field("Service status", description="The heading of the /status page.")
+    status_logo_file: Annotated[Path, File.LOGO] | None = Field(
         None, description="A logo for the /status page: a PNG, JPEG, WebP or SVG file of up to 1 MB."
     )
     renamed: SkipJsonSchema[dict[str, str]] = {}
@@ -83,6 +85,6 @@ class ConsoleConfig(Frozen):
 class GrafanaConfig(Frozen):
     """The Grafana instance and folder that ``fivenines dashboards push`` sends the dashboards to."""
 
-    url: str = "http://127.0.0.1:3000"
-    token_file: Path | None = None
+    url: Url = "http://127.0.0.1:3000"
+    token_file: TokenFile | None = None
     folder: str = "fivenines"

@@ -33,7 +33,7 @@ def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: 
         return Outcome(address, f"{address} was written, but old backups cannot be deleted: {error}")
     if findings := created.verified.findings:
         return Outcome(address, f"{address} was written, but run `fivenines ledger verify`: {findings[0]}")
-    return Outcome(address)
+    return Outcome(address, left_out=tuple(created.verified.manifest.left_out))
 
 
 def main() -> None:

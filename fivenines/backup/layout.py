@@ -1,6 +1,7 @@
 """Find the folders and configuration files of an installation on this machine (shell)."""
 
 import os
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
@@ -10,6 +11,7 @@ from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTOR
 from fivenines.config import Config
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.settings import File, Setting, walk
 
 ENGINE_DATABASE = "cfa.sqlite"
 LEDGER_JOURNAL = "ledger.journal"
@@ -117,12 +119,25 @@ def find_config_files(config: Config) -> ConfigFiles:
     tree = config.origin.tree
     if not tree.file:
         return ConfigFiles()
-    named = {
-        _absolute(Path(expand_home(leaf.text())))
-        for keys, leaf in tree.leaves()
-        if keys and not leaf.is_null and str(keys[-1]).endswith(("_file", "burn_rate_rules"))
-    }
+    settings = list(walk(config))
+    named = {_absolute(setting.file) for setting in settings if setting.file and not _is_misplaced_url(setting.file)}
+    mentioned = {file for setting in settings if File.MENTIONED in setting.marks for file in _mentioned_files(setting)}
+    named |= {file for file in mentioned if not file.is_relative_to(_absolute(config.state_dir))}
     return ConfigFiles(_absolute(Path(tree.file)), tuple(map(_absolute, config.origin.included)), tuple(sorted(named)))
+
+
+def _mentioned_files(setting: Setting) -> Iterator[Path]:
+    """Yield the existing files among the words of a text, such as a command's script, or the file of FILE:FUNCTION."""
+    text, folder = str(setting.value), getattr(setting.model, "cwd", None) or Path()
+    quoted = (match[2] for match in re.finditer(r"""(["'])(.*?)\1""", text))
+    for word in (text, text.rpartition(":")[0], *quoted, *re.split(r"""[\s=:;&|<>()@"']+""", text)):
+        if os.path.isfile(path := folder / expand_home(word)):  # noqa: PTH113 -- Path.is_file may raise
+            yield _absolute(path)
+
+
+def _is_misplaced_url(path: Path) -> bool:
+    """Return True for a URL in the place of its file. It may be a secret, and ``config check`` reports it."""
+    return bool(re.match(r"\w\w+:/", str(path)))
 
 
 def _absolute(path: Path) -> Path:

@@ -39,6 +39,7 @@ class Outcome(msgspec.Struct, frozen=True):
 
     address: str | None = None
     problem: str | None = None
+    left_out: tuple[str, ...] = ()
 
 
 class LastBackup(msgspec.Struct, frozen=True):
@@ -128,6 +129,8 @@ class BackupSchedule:
             self._failure = None if outcome.address else (settings, self._clock())
             if outcome.address:
                 logger.info("wrote and verified %s", outcome.address)
+                for note in outcome.left_out:
+                    logger.warning("not in the backup: %s", note)
                 self._last = LastBackup(settings.to, now, outcome.problem)
                 with contextlib.suppress(OSError):  # on a full disk, a restart merely takes the next one early
                     await asyncio.to_thread(replace_durably, self._path, [msgspec.json.encode(self._last)])

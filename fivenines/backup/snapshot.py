@@ -30,9 +30,12 @@ from fivenines.backup.manifest import (
     BackupError,
 )
 from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.masking import without_secrets
 
 PASSES_MAX = 50
 PAGES_PER_STEP = 1024
+MAX_NAMED_FILE_MB = 50
+"""A command may name a database or a log among its arguments."""
 _DATABASE_SUFFIXES = (".db", ".sqlite")
 _MAIN_DATABASES = {ENGINE: Path(ENGINE_DATABASE), COLLECTOR: Path(LEDGER_DATABASE)}
 
@@ -157,13 +160,21 @@ def copy_config(files: ConfigFiles, layout: Layout, target: Path) -> tuple[dict[
             outside[name] = str(path)
             _copy_file(path, target / OUTSIDE_CONFIG / name)
     for path in files.named:
-        if path.is_relative_to(layout.folders[SECRETS]):
-            continue
         try:
-            if path.is_file() and path.is_relative_to(root):
+            if path.is_relative_to(layout.folders[SECRETS]) and path.is_file():
+                continue
+            if reason := _reason_to_leave_out(path, root):
+                left_out.append(without_secrets(f"{path}, which {reason}"))
+            else:
                 _copy_file(path, target / CONFIG / path.relative_to(root))
-            elif path.exists():
-                left_out.append(f"{path}, which is outside the configuration's folder")
         except PermissionError:
             left_out.append(f"{path}, which this user may not read")
     return outside, left_out
+
+
+def _reason_to_leave_out(path: Path, root: Path) -> str | None:
+    if not path.is_file():
+        return "is not a file on this machine"
+    if not path.is_relative_to(root):
+        return "is outside the configuration's folder"
+    return f"has more than {MAX_NAMED_FILE_MB} MB" if path.stat().st_size > MAX_NAMED_FILE_MB * 1e6 else None

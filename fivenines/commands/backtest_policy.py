@@ -10,9 +10,10 @@ from pydantic import ValidationError
 
 from cfa.config import CfaConfig
 from fivenines.config.inventory import with_alert_settings
+from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.validation_errors import explain_errors
 from fivenines_core.io.yaml_tree import parse_document
-from fivenines_core.io.yaml_values import shape_of, values_of
+from fivenines_core.io.yaml_values import values_of
 
 
 def apply_policy(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:

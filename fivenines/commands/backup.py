@@ -1,6 +1,7 @@
 """The commands ``fivenines backup`` and ``fivenines restore`` (shell)."""
 
 import contextlib
+import os
 import tempfile
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -23,6 +24,7 @@ from fivenines.commands.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.backup import BackupConfig, checked_location
 from fivenines.config.origin import Purpose
+from fivenines.embedded.config_files import destination_problems
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_variables
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.model.masking import without_secrets
@@ -139,7 +141,14 @@ def _restore(
             created.unlink()
         raise
     write_files(plan.differing)
-    return layout, set_aside, plan.notes, roles
+    return layout, set_aside, [*plan.notes, *_missing_here(config)], roles
+
+
+def _missing_here(config: Config) -> Iterator[str]:
+    """Yield what the restored configuration needs and this machine lacks. No check is run, and nothing is sent."""
+    yield from (f"a destination cannot be used: {problem}" for problem in destination_problems(config))
+    if names := sorted(config.origin.variables.keys() - os.environ.keys()):
+        yield f"set these variables before you start fivenines: {', '.join(names)}"
 
 
 def _configured(path: Path | None) -> Config | None:

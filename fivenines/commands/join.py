@@ -57,6 +57,15 @@ PythonOption = Annotated[
 AnyCommandOption = Annotated[
     bool, typer.Option("--allow-any-command", help="Let the centre run any command or Python code on this machine.")
 ]
+SecretsOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--allow-secret",
+        metavar="NAME|PATH",
+        help="Let checks name only these variables, files and folders, such as 'SHOP_*' or /etc/shop. Repeatable. "
+        "Default: all that this user can read.",
+    ),
+]
 HealthOption = Annotated[
     str | None,
     typer.Option(
@@ -76,6 +85,7 @@ def join(
     commands: CommandsOption = None,
     python_modules: PythonOption = None,
     any_command: AnyCommandOption = False,
+    secrets: SecretsOption = None,
     health_port: HealthOption = None,
     no_run: NoRunOption = False,
     state_dir: StateDirOption = None,
@@ -102,6 +112,7 @@ def join(
             commands=tuple(commands or ()),
             python_modules=tuple(python_modules or ()),
             any_command=any_command,
+            secrets=tuple(secrets or ()),
             health_address=_health_address(health_port) if health_port else None,
         )
         permissions_of(membership, folder)

@@ -114,5 +114,5 @@ def _describe_destination(destination: Destination, config: Config) -> str:
         return ", ".join(destination.smtp.recipients)
     if destination.kind == "log":
         return destination.url or str(config.cfa.data_dir / "pages.log")
-    url = "" if destination.kind in ("slack", "apprise") else without_secrets(destination.url)
+    url = "" if destination.traits.has_secret_url else without_secrets(destination.url)
     return config.cfa.inventory.destination_title(destination.name or "") or url or destination.kind

@@ -9,7 +9,7 @@ import json
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Self, TypeVar
+from typing import Annotated, Any, Self, TypeVar
 
 import msgspec
 from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
@@ -42,11 +42,14 @@ from fivenines.config.source import Source
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.encodings import FileError
+from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list
 from fivenines_core.io.yaml_node import KeyPath
-from fivenines_core.io.yaml_values import shape_of, with_units
+from fivenines_core.io.yaml_values import with_units
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.masking import Secret, register_secrets
+from fivenines_core.model.settings import Folder, Holds, Host, NeededBy, Reload, TokenFile, Url
 from fivenines_core.model.subject import owner_of
 
 
@@ -59,29 +62,29 @@ class TrafficConfig(BaseModel):
     requests_per_second: float = Field(
         4.0, ge=0, description="The request rate over all tables together. 0 turns the sample traffic off."
     )
-    admin_host: str = "127.0.0.1"
+    admin_host: Host = "127.0.0.1"
     admin_port: int = Field(8094, ge=1, le=65535)
-    admin_token_file: Path | None = None
+    admin_token_file: TokenFile | None = None
     routers: tuple[str, ...] = Field(
         (),
         description="The base URLs of the demo database's routers (front-end servers), which are used in turn. "
         "`fivenines up` fills this in.",
     )
     access_key_id: str = "fivenines"
-    secret_access_key_file: Path | None = None
-    csm_host: str = "127.0.0.1"
+    secret_access_key_file: TokenFile | None = None
+    csm_host: Host = "127.0.0.1"
     csm_port: int | None = Field(
         None,
         ge=0,
         le=65535,
         description="The UDP port to which the first sample application sends its SDK's client-side monitoring events.",
     )
-    collector: str | None = Field(
+    collector: Url | None = Field(
         None,
         description="The base URL of the collector to which the second sample application posts its request "
         "counts, from a hook in its SDK.",
     )
-    collector_token_file: Path | None = None
+    collector_token_file: TokenFile | None = None
 
 
 class Config(Watched):
@@ -89,26 +92,26 @@ class Config(Watched):
 
     model_config = ConfigDict(json_schema_extra={"patternProperties": {f"^{EXTENSION_PREFIX}": {}}})
 
-    include: str | tuple[str, ...] = Field(
+    include: Annotated[str | tuple[str, ...], Holds.PUBLIC] = Field(
         (),
         exclude=True,  # the files are merged before validation
         description="More configuration files to read, such as services.d/*.yaml, relative to this file.",
     )
-    state_dir: Path = Field(
+    state_dir: Annotated[Folder, Reload.REFUSED] = Field(
         DEFAULT_STATE_DIR,
         description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
     )
-    backup: Backup | None = Field(
+    backup: Annotated[Backup | None, NeededBy.BACKUP] = Field(
         None, description="The folder or bucket to which `fivenines up` writes backups, and how often."
     )
-    cluster: ClusterConfig = ClusterConfig()
-    canary: CanarySection = CanarySection()
-    collector: CollectorConfig = CollectorConfig()
-    gateway: GatewayConfig = GatewayConfig()
-    cfa: CfaConfig = CfaConfig()
-    console: ConsoleConfig = ConsoleConfig()
-    grafana: GrafanaConfig = GrafanaConfig()
-    traffic: TrafficConfig = TrafficConfig()
+    cluster: Annotated[ClusterConfig, Reload.REFUSED, NeededBy.CLUSTER] = ClusterConfig()
+    canary: Annotated[CanarySection, NeededBy.CANARY] = CanarySection()
+    collector: Annotated[CollectorConfig, NeededBy.COLLECTOR] = CollectorConfig()
+    gateway: Annotated[GatewayConfig, NeededBy.GATEWAY] = GatewayConfig()
+    cfa: Annotated[CfaConfig, NeededBy.ENGINE] = CfaConfig()
+    console: Annotated[ConsoleConfig, NeededBy.CONSOLE] = ConsoleConfig()
+    grafana: Annotated[GrafanaConfig, NeededBy.GRAFANA] = GrafanaConfig()
+    traffic: Annotated[TrafficConfig, NeededBy.TRAFFIC] = TrafficConfig()
     joined_locations: SkipJsonSchema[tuple[str, ...]] = ()
     """The locations that `fivenines locations add` has registered. Users do not write it."""
     unfilled: SkipJsonSchema[Unfilled] = Unfilled()
@@ -190,12 +193,13 @@ def read_config_text(path: Path) -> str:
 def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     """Parse and validate ``text`` as the content of the file ``name``; raise :class:`ConfigError` if it is invalid."""
     try:
-        source = Source(text, name, purpose)
+        source = Source(text, name, purpose, shape_of(Config))
     except FileError as error:
         raise ConfigError(str(error)) from error
     if source.problems:
         raise ConfigError(format_error_list(source.problems))
     config = _validate(source)
+    register_secrets(Secret(each.url) for each in config.cfa.destinations if each.traits.has_secret_url)
     if "unfilled" not in config.model_fields_set:
         config = config.model_copy(update={"unfilled": find_unfilled(source.written, config.canary)})
     if (names := _registered_locations(config)) is not None:
@@ -205,7 +209,9 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     misfits = [*misfit_settings(source.tree, config.cfa, config.console.public_services)]
     misfits += unrouted_services(source.tree, config.cfa) if config.services else ()
-    config._origin = source.origin([*doubts(source.tree, config.cfa), *misfits, *_openslo_warnings(config)])
+    config._origin = source.origin(
+        [*doubts(source.tree, shape_of(Config), config.cfa), *misfits, *_openslo_warnings(config)]
+    )
     config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
 
@@ -263,7 +269,7 @@ def _validate(source: Source) -> Config:
     shape = shape_of(Config)
     while True:
         try:
-            return Config.model_validate_json(json.dumps(expand_shorthand(source.values(shape)), default=str))
+            return Config.model_validate_json(json.dumps(expand_shorthand(source.values()), default=str))
         except ValidationError as error:
             checks = check_locations(source.tree)
             errors = [problem | {"loc": _as_written(problem["loc"], checks)} for problem in error.errors()]

@@ -12,8 +12,9 @@ from typing import Any
 
 import yaml
 
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_tree import parse_document
-from fivenines_core.io.yaml_values import SchemaShape, values_of
+from fivenines_core.io.yaml_values import values_of
 
 Check = str | dict[str, str]
 """A URL, or a mapping with the URL and its settings."""

@@ -8,6 +8,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_valida
 from cfa.config.destinations import checked_url
 from fivenines.config.durations import parse_seconds
 from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.settings import Holds, Public, Url
 
 MIN_INTERVAL_SECONDS = 60.0
 _BUCKET_URL = re.compile(r"s3://[^/@?:\s]+(/[^?]*)?")
@@ -32,13 +33,13 @@ class BackupConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    to: str = Field(description="The folder or s3://BUCKET/PREFIX that receives the backups.")
-    every: Annotated[float, BeforeValidator(_parse_interval, json_schema_input_type=str | float)] = Field(
+    to: Public = Field(description="The folder or s3://BUCKET/PREFIX that receives the backups.")
+    every: Annotated[float, BeforeValidator(_parse_interval, json_schema_input_type=str | float), Holds.PUBLIC] = Field(
         86400.0, description="The time from one backup to the next, such as 24h."
     )
     keep: int = Field(14, ge=1, description="The number of scheduled backups to keep. Older ones are deleted.")
-    endpoint_url: str | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
-    region: str | None = Field(None, description="The region of the bucket. If omitted, it is looked up.")
+    endpoint_url: Url | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
+    region: Public | None = Field(None, description="The region of the bucket. If omitted, it is looked up.")
 
     @field_validator("to")
     @classmethod

@@ -7,20 +7,9 @@ from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config import Config
 from fivenines.config.shorthand import Watched
 from fivenines_core.io.yaml_node import Node
+from fivenines_core.model.settings import Reload, keys_with
 
-RESTART_ONLY_KEYS = (
-    "state_dir",
-    "cluster",  # a restart of the store would be an outage
-    "collector.data_dir",
-    "collector.jetstream.shards",
-    "gateway.data_dir",
-    "cfa.data_dir",
-    "cfa.region",  # open incidents and the lease are named after it
-    "canary.spool.dir",
-    "canary.zones",  # results spooled on disk belong to a particular host and zone
-    "canary.hosts_per_zone",
-    "canary.jetstream.shards",
-)
+RESTART_ONLY_KEYS = tuple(keys_with(Config, Reload.REFUSED))
 
 
 def comparable_settings(config: Config) -> dict[str, Any]:

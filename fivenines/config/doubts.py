@@ -7,9 +7,10 @@ from http import HTTPStatus
 from canary.web.conditions import TYPOGRAPHIC_QUOTES
 from canary.web.shorthand import is_quoted_status
 from cfa.config import CfaConfig
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.validation_errors import locate, written_key
-from fivenines_core.io.variables import is_literal
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.settings import Holds
 
 MAX_BARE_TIMEOUT_SECONDS = 120
 MIN_INTERVAL_MS = 100
@@ -19,49 +20,46 @@ _STATUS_LINE = re.compile(r"(?i)(?:HTTP(?:/[\d.]+)? |status:? )?([1-5]\d\d)[ (-]
 _STATUS_PHRASES = {str(status.value): status.phrase.lower() for status in HTTPStatus}
 _VARIABLE_AS_HOST = re.compile(r"https?://[\w.-]*\$[^{@][^@]*")
 _POSSIBLE_LOGIN = re.compile(r"https?://(?!localhost:)[A-Za-z][\w.-]*:\d*[/?#][^=@]*[^/=@]@[A-Za-z]")
-_NULLABLE_KEYS = {"json", "form", "expect", "expect_json", "options"}
-_FREE_TEXT_KEYS = {"headers", "form", "options", "env", "labels", "lacks", "talk", "apprise"}
+_DOCUMENTS = frozenset({Holds.FIELDS, Holds.EXPECTATION})
+_FREE_TEXT = _DOCUMENTS | {Holds.PARAMETERS, Holds.BODY, Holds.SECRET_URL}
 
 
-def mistakes(tree: Node) -> Iterator[str]:
+def mistakes(tree: Node, shape: SchemaShape) -> Iterator[str]:
     """Yield an error for each value that would be misread, and for a secret in the file."""
     for path, leaf in tree.leaves():
-        if _TWO_URLS.match(leaf.text()) and not _is_free_text(path):
+        setting = shape.at(path)
+        if _TWO_URLS.match(leaf.text()) and not setting.marks & _FREE_TEXT:
             yield leaf.message(path, "several URLs in one value; write a list, with a dash before each URL")
-        if _VARIABLE_AS_HOST.fullmatch(leaf.text()) and not _is_free_text(path):
+        if _VARIABLE_AS_HOST.fullmatch(leaf.text()) and not setting.marks & _FREE_TEXT:
             yield leaf.message(path, "a host name has no $; for a variable, write ${NAME}")
-        if leaf.plain and not leaf.text() and leaf.filled is None and not _NULLABLE_KEYS.isdisjoint(path[2:-1]):
+        if leaf.plain and not leaf.text() and leaf.filled is None and shape.at(path[:-1]).marks & _DOCUMENTS:
             yield leaf.message(
                 path[:-1],  # the key may be the end of a password
                 "a key has no value; write a blank after each colon, quotes around a value with a comma, or null",
             )
-        if _is_written_secret(path, leaf):
+        if Holds.SECRET_URL in setting.marks and not setting.is_public and "://" in leaf.text() and leaf.filled is None:
             yield leaf.message(
                 path, "this address is a secret: write it to a file of its own and name that, or write ${NAME}"
             )
 
 
-def doubts(tree: Node, cfa: CfaConfig) -> Iterator[str]:
+def doubts(tree: Node, shape: SchemaShape, cfa: CfaConfig) -> Iterator[str]:
     """Yield a warning for each doubtful value. ``cfa`` has the inventory."""
     for path, leaf in tree.leaves():
-        if path[0] in ("services", "defaults") and not _is_free_text(path) and (doubt := _doubt(path[-1], leaf)):
+        is_free = bool(shape.at(path).marks & _FREE_TEXT)
+        if path[-1] == "notify" and leaf.is_null and not is_free:
+            yield leaf.message(path, "it is empty, so it notifies nobody; add a destination, or remove it")
+        if path[0] in ("services", "defaults") and not is_free and (doubt := _doubt(path[-1], leaf)):
             yield leaf.message(path, doubt)
         if doubt := _setting_doubt(tree, path, leaf):
             yield leaf.message(path, doubt)
     yield from _unreachable_latency_limits(tree, cfa)
 
 
-def _is_written_secret(path: KeyPath, leaf: Node) -> bool:
-    is_destination = "notify" in path and not {"slack", "apprise"}.isdisjoint(path[path.index("notify") :])
-    return is_destination and "://" in leaf.text() and leaf.filled is None and path[-1] != "url_file"
-
-
 def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
     text, setting = leaf.text(), next(key for key in reversed(path) if isinstance(key, str))
     if setting in ("expect", "expect_body", "lacks") and leaf.plain and text.startswith(TYPOGRAPHIC_QUOTES):
         return 'the typographic quotes are part of this text; write straight ones: "…"'
-    if setting == "notify" and leaf.is_null and not _is_free_text(path):
-        return "it is empty, so it notifies nobody; add a destination, or remove it"
     if setting == "time_zone" and re.fullmatch(r"(?i)etc/gmt[-+][1-9]\d?", text):
         return "in such a name, + means behind UTC and - ahead of it; write a city, such as Europe/Berlin"
     if setting == "json" and leaf.plain and re.match(r"\w+[:=](?!//)", text):
@@ -86,10 +84,6 @@ def _lacks_http_status(tree: Node, path: KeyPath) -> bool:
     url = written_key("url", check)
     is_http = url is not None and str(check[url].value).startswith(("http", "/"))
     return is_http and check.keys().isdisjoint(("status", "expect_status"))
-
-
-def _is_free_text(path: KeyPath) -> bool:
-    return is_literal(path) or not _FREE_TEXT_KEYS.isdisjoint(path[1 + (path[0] == "services") :])
 
 
 def _doubt(key: str | int, leaf: Node) -> str | None:

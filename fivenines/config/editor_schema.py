@@ -6,7 +6,7 @@ from typing import Any
 from canary.kinds.registry import KINDS
 from canary.kinds.short_checks import ShortCheck
 from fivenines.config.services import Service
-from fivenines_core.io.yaml_values import Schema
+from fivenines_core.io.schema_shape import Schema
 
 _VARIABLE = {"type": "string", "pattern": r"\$\{"}
 

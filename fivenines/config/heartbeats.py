@@ -1,6 +1,5 @@
 """Parse a service's ``heartbeat`` setting and expand it into the alarm engine's ``cfa.jobs`` (pure)."""
 
-from pathlib import Path
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
@@ -8,6 +7,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 from cfa.config.jobs import DEFAULT_GRACE_SECONDS, Cron
 from fivenines.config.durations import parse_seconds
 from fivenines_core.model.ping_token import ping_token_digest, validate_ping_token
+from fivenines_core.model.settings import Holds, NeededBy, TokenFile
 from fivenines_core.model.time_zones import TimeZone
 
 _EXAMPLE = "{every: 24h, grace: 1h, token_file: backup_token}"
@@ -27,17 +27,25 @@ class JobHeartbeat(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    every: _Duration | None = Field(None, description="The time from one successful ping to the next, such as 24h.")
-    cron: Cron | None = Field(None, description='The schedule as in a crontab, such as "0 2 * * *", instead of every.')
-    time_zone: TimeZone | None = Field(None, description="The time zone of cron. Defaults to the top-level time_zone.")
-    grace: _Duration = Field(
+    every: Annotated[_Duration | None, Holds.PUBLIC] = Field(
+        None, description="The time from one successful ping to the next, such as 24h."
+    )
+    cron: Annotated[Cron | None, Holds.PUBLIC] = Field(
+        None, description='The schedule as in a crontab, such as "0 2 * * *", instead of every.'
+    )
+    time_zone: Annotated[TimeZone | None, Holds.PUBLIC] = Field(
+        None, description="The time zone of cron. Defaults to the top-level time_zone."
+    )
+    grace: Annotated[_Duration, Holds.PUBLIC] = Field(
         DEFAULT_GRACE_SECONDS, description="How late a ping may be, and how long a run may take after /start."
     )
     methods: Literal["POST"] | None = Field(
         None, description="POST refuses other requests, such as a link preview's. By default GET and HEAD count too."
     )
-    token_file: Path | None = Field(None, description="The file with the secret token in the job's ping URL.")
-    token: Annotated[str, AfterValidator(validate_ping_token)] | None = Field(
+    token_file: Annotated[TokenFile | None, NeededBy.NOTIFICATIONS] = Field(
+        None, description="The file with the secret token in the job's ping URL."
+    )
+    token: Annotated[str, AfterValidator(validate_ping_token), Holds.SECRET, NeededBy.NOTIFICATIONS] | None = Field(
         None, repr=False, description="The token itself, usually as ${NAME}, instead of token_file."
     )
 

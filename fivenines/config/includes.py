@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from fivenines_core.io.encodings import FileError
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.variables import fill_variables
 from fivenines_core.io.yaml_node import KeyPath, Node
@@ -47,7 +48,7 @@ class Includes:
         return tree
 
     def _matches(self, node: Node, folder: Path, chain: tuple[Path, ...]) -> Iterator[Path]:
-        filled, variables = fill_variables(node, self._environ)
+        filled, variables = fill_variables(node, SchemaShape(), self._environ)
         if variables.unset:
             raise node.error(f"include: the variable {variables.unset[0].name} is not set", "set it")
         pattern = expand_home(filled.text())

@@ -14,14 +14,11 @@ from typing import NamedTuple
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
 from cfa.config import CfaConfig
-from cfa.config.alerts import Alerts, ServiceAlertSettings
+from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.renames import Renames
-
-_UNSET = ServiceAlertSettings()
-_KIND_TITLES = {"smtp": "mail", "webhook": "webhook", "pagerduty": "PagerDuty"}
 
 
 class AlertProblem(NamedTuple):
@@ -82,7 +79,7 @@ def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[
             service = inventory.renames.name(generated[1] or "")
             if generated[1] in (None, f"team-{destination.team}") or (not owner and service in inventory.services):
                 owner = owner or inventory.title_of(service)
-                channel = f"{_KIND_TITLES.get(destination.kind, destination.kind.title())} {generated[2] or ''}".strip()
+                channel = f"{destination.traits.title} {generated[2] or ''}".strip()
         if name != LOG_NAME:
             yield name, f"{owner} ({channel})" if owner else channel
 
@@ -113,20 +110,20 @@ def _probe_rate(checks: Iterable[MonitoredCheck], hosts: Mapping[str, int]) -> f
 
 
 def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: CfaConfig) -> MonitoredService:
-    own, default = cfa.alerts.services.get(name, _UNSET), cfa.alerts.default
+    own = cfa.alerts.of(name)
     return MonitoredService(
         name=name,
         objective=cfa.objectives.tables.get(name, cfa.objectives.default),
         checks=checks,
-        page_after_seconds=default.page_after_seconds if own.page_after_seconds is None else own.page_after_seconds,
-        quorum=own.quorum or default.quorum,
-        remind_seconds=_default_remind_seconds(cfa) if own.remind_seconds is None else own.remind_seconds,
+        page_after_seconds=own.page_after_seconds,
+        quorum=own.quorum,
+        remind_seconds=DEFAULT_REMIND_SECONDS if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
         probes_per_second=rate,
         slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,
         title=own.title or "",
-        runbook=own.runbook or default.runbook or "",
-        owner=own.owner or default.owner or "",
+        runbook=own.runbook or "",
+        owner=own.owner or "",
         team=own.team,
         job=cfa.jobs[name].schedule(cfa.time_zone) if name in cfa.jobs else None,
     )

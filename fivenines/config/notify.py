@@ -5,18 +5,19 @@ each destination gets both, because a ticket may be the only sign that monitorin
 """
 
 import re
-from typing import Annotated, Any
+from functools import partial
+from typing import TYPE_CHECKING, Annotated, Any
 from urllib.parse import urlsplit
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, model_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, create_model, model_validator
 
-from cfa.config.destinations import Destination, SmtpConfig
+from cfa.config.destinations import KINDS, Destination, SmtpConfig, is_mail_address
 from fivenines_core.model.listening import is_loopback
+from fivenines_core.model.settings import Holds, NeededBy, Public
 
 SMTPS_PORT = 465
 _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
 """A URL or one of PagerDuty's keys, where the name of its file may stand as well."""
-_TEXT_OR_SETTINGS = str | Destination | SmtpConfig | dict[str, JsonValue]
 
 
 def as_list(value: Any) -> Any:
@@ -24,20 +25,40 @@ def as_list(value: Any) -> Any:
     return value if isinstance(value, list) else [value]
 
 
-def _destination_validator(kind: str, main_key: str) -> BeforeValidator:
-    """Return a validator for destinations of this kind, in which a bare string is the value of ``main_key``."""
-
-    def destination(value: Any) -> Any:
-        is_secret = main_key.endswith("_file") and isinstance(value, str) and _SECRET_ITSELF.fullmatch(value)
-        key = main_key.removesuffix("_file") if is_secret else main_key
-        settings = value if isinstance(value, dict) else {key: value}
-        return {"kind": kind, "severities": ["page", "ticket"]} | settings
-
-    return BeforeValidator(destination, json_schema_input_type=_TEXT_OR_SETTINGS)
+def _expand(kind: str, value: Any) -> Any:
+    """Return a destination's settings. A bare text is its address, or the file with a secret address."""
+    if not isinstance(value, dict):
+        traits = KINDS[kind]
+        is_secret_itself = traits.is_secret and _SECRET_ITSELF.fullmatch(str(value))
+        value = {(traits.address or traits.options)[1 if is_secret_itself else 0]: value}
+    return {"kind": kind, "severities": ["page", "ticket"]} | value
 
 
-def _expand_mail(values: dict[str, Any]) -> dict[str, Any]:
+def _shorthand_field(kind: str) -> Any:
+    """Return the type and the default of a kind's key in ``notify``."""
+    traits = KINDS[kind]
+    expand = BeforeValidator(partial(_expand, kind), json_schema_input_type=str | Destination | dict[str, JsonValue])
+    shorthand: Any = (
+        Annotated[Destination, expand, Holds.SECRET_URL] if traits.has_secret_url else Annotated[Destination, expand]
+    )
+    return shorthand | None, Field(None, description=traits.shorthand)
+
+
+class ShortMail(BaseModel):
+    """The keys of a mail destination in shorthand. Those of a destination and of its mail server may be added."""
+
+    model_config = ConfigDict(extra="allow", defer_build=True)
+
+    to: Public | list[Public] | None = Field(None, description="The recipients.")
+    server: Public | None = Field(None, description="The mail server, as HOST or HOST:PORT.")
+    sender: Public | None = Field(
+        None, alias="from", description="The From address. Defaults to username, if that is a mail address."
+    )
+
+
+def _expand_mail(value: Any) -> dict[str, Any]:
     """Expand the shorthand keys ``to``, ``server``, ``from`` and the like into a destination's ``smtp`` settings."""
+    values: dict[str, Any] = _expand("smtp", value if isinstance(value, dict) else {"to": value})
     if "smtp" in values:
         return values
     recipients = as_list(values.get("to") or [])
@@ -46,7 +67,8 @@ def _expand_mail(values: dict[str, Any]) -> dict[str, Any]:
     server = urlsplit(f"//{values.get('server', '127.0.0.1')}")
     host = server.hostname or ""
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
-    sender = f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
+    login = str(values.get("username"))  # Microsoft 365 lets a login send only as itself
+    sender = login if is_mail_address(login) else f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
     smtp = {"host": host, "port": server.port, "security": security, "sender": values.get("from", sender)}
     smtp_keys = ("security", "username", "password", "password_file", "ca_file")
     smtp_overrides = {key: values[key] for key in smtp_keys if key in values}
@@ -54,37 +76,18 @@ def _expand_mail(values: dict[str, Any]) -> dict[str, Any]:
     return {"smtp": smtp | smtp_overrides | {"recipients": recipients}} | others
 
 
-Mail = Annotated[Destination, BeforeValidator(_expand_mail), _destination_validator("smtp", "to")]
+Mail = Annotated[
+    Destination,
+    BeforeValidator(_expand_mail, json_schema_input_type=Public | list[Public] | ShortMail | Destination | SmtpConfig),
+]
 
 
-class Notice(BaseModel):
+class _Notice(BaseModel):
     """One notification destination: its kind as the key, with its address or settings (docs/guide/delivery.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    mail: Mail | None = Field(
-        None,
-        description="A mail address, or a mapping with the keys `to` and `server`. The mapping may also have "
-        "`from`, `username`, `password` or `password_file`, and `security`.",
-    )
-    slack: Annotated[Destination, _destination_validator("slack", "url_file")] | None = Field(
-        None, description="The file with the Slack webhook's URL, or the URL as ${NAME}."
-    )
-    webhook: Annotated[Destination, _destination_validator("webhook", "url")] | None = Field(
-        None, description="The URL that notifications are posted to."
-    )
-    pagerduty: Annotated[Destination, _destination_validator("pagerduty", "routing_key_file")] | None = Field(
-        None, description="The file with PagerDuty's routing key, or the key as ${NAME}."
-    )
-    alertmanager: Annotated[Destination, _destination_validator("alertmanager", "url")] | None = Field(
-        None, description="The URL of the Alertmanager."
-    )
-    apprise: Annotated[Destination, _destination_validator("apprise", "url_file")] | None = Field(
-        None, description="The file with the Apprise URL, or the URL as ${NAME}."
-    )
-    log: Annotated[Destination, _destination_validator("log", "url")] | None = Field(
-        None, description="The path of a log file to write notifications to."
-    )
+    mail: Mail | None = Field(None, description=KINDS["smtp"].shorthand)
 
     @model_validator(mode="before")
     @classmethod
@@ -101,9 +104,16 @@ class Notice(BaseModel):
         return destination
 
 
+if TYPE_CHECKING:
+    Notice = _Notice
+else:
+    _fields = {kind: _shorthand_field(kind) for kind in KINDS if kind != "smtp"}
+    Notice = create_model("Notice", __base__=_Notice, __doc__=_Notice.__doc__, **_fields)
+
 Notices = Annotated[
     tuple[Notice, ...],
     BeforeValidator(
         lambda value: [] if value is None else as_list(value), json_schema_input_type=Notice | list[Notice]
     ),
+    NeededBy.NOTIFICATIONS,
 ]

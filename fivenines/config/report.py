@@ -11,6 +11,7 @@ from fivenines.config.misfits import unknown_service
 from fivenines.config.notify import Mail
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.settings import Holds, Public
 
 
 class To(Receiver):
@@ -52,15 +53,17 @@ _To = Annotated[To, BeforeValidator(_expand_receiver)]
 class ReportEntry(Schedule):
     """The schedule, content and recipients of one report (docs/guide/report.md)."""
 
-    to: Annotated[tuple[_To, ...], BeforeValidator(_as_list, json_schema_input_type=str | To | list[str | To])] = Field(
+    to: Annotated[
+        tuple[_To, ...], BeforeValidator(_as_list, json_schema_input_type=Public | To | list[Public | To])
+    ] = Field(
         (),
         description="The mail addresses, folders or s3://BUCKET/PREFIX locations that receive the report. If "
         "empty, the report is only listed in the console.",
     )
-    services: Annotated[tuple[str, ...], Field(min_length=1)] | None = Field(
+    services: Annotated[tuple[str, ...], Field(min_length=1), Holds.PUBLIC] | None = Field(
         None, description="The services to which the report is limited. By default, it has all."
     )
-    team: str | None = Field(None, description="The team to whose services the report is limited.")
+    team: Public | None = Field(None, description="The team to whose services the report is limited.")
 
     def settings(self, services: Mapping[str, str | None]) -> dict[str, Any]:
         """Return the values for the alarm engine, given all services with their teams."""

@@ -22,7 +22,6 @@ from canary.kinds.http import HttpCheck
 from canary.kinds.registry import AnyCheck
 from canary.kinds.short_checks import (
     CHECK_KEYS,
-    SHARED_OPTIONS,
     UNNAMED,
     ShortCheck,
     expand_check,
@@ -31,10 +30,11 @@ from canary.kinds.short_checks import (
 from cfa.config.alerts import Line
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Counters, counter_settings
-from fivenines.config.defaults import Defaults, Objective
+from fivenines.config.defaults import SHARED_OPTIONS, Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
 from fivenines.config.slow import Slow
+from fivenines_core.model.settings import Holds, NeededBy, Public, TokenFile
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _CHECK_SETTINGS = ("every", "within", "ca_file", *SHARED_OPTIONS, "page_after", "quorum")
@@ -94,7 +94,7 @@ _Zones = Annotated[
     AfterValidator(require_unique_addresses),
     BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
 ]
-_CheckInput = str | ShortCheck | AnyCheck
+_CheckInput = Annotated[str | ShortCheck | AnyCheck, NeededBy.PROBES]
 _Check = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=_CheckInput)]
 _Checks = Annotated[
     tuple[_Check, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=_CheckInput | list[_CheckInput])
@@ -104,7 +104,7 @@ _Checks = Annotated[
 class Service(Defaults):
     """A service that users depend on. It has one availability objective, and pages refer to it by name."""
 
-    title: Line | None = Field(
+    title: Annotated[Line | None, Holds.PUBLIC] = Field(
         None,
         description="The name that people read in pages, the console, the status page and reports, in any "
         "language. Defaults to the service's name.",
@@ -112,37 +112,40 @@ class Service(Defaults):
     was: Annotated[
         tuple[Annotated[str, AfterValidator(_validate_service_name)], ...],
         BeforeValidator(_as_list, json_schema_input_type=str | list[str]),
+        Holds.PUBLIC,
     ] = Field(
         (),
         description="The service's former name, or a list of them. The service keeps their history, open incidents, "
         "silences and maintenance windows.",
     )
-    objective: Objective | None = Field(
+    objective: Annotated[Objective | None, Holds.PUBLIC] = Field(
         None,
         description="The availability target, such as 99.9 % or 0.999. Defaults to defaults.objective, or else to "
         "99.99 % (99.999 % for a service with replicas).",
     )
-    slow: Slow | None = Field(
+    slow: Annotated[Slow | None, Holds.PUBLIC] = Field(
         None, description="A latency limit, such as 500 ms. By default, at most 1 % of responses may take longer."
     )
-    zones: _Zones = Field(
+    zones: Annotated[_Zones, Holds.PUBLIC] = Field(
         {}, description="The service's IP addresses, as a list or as a mapping from each zone to its addresses."
     )
-    url: Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str)] | None = Field(
+    url: Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str), NeededBy.PROBES] | None = Field(
         None, description="The URL to check. This is short for listing the URL first in `checks`."
     )
-    needs: Annotated[tuple[str, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str])] = Field(
+    needs: Annotated[
+        tuple[str, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str]), Holds.PUBLIC
+    ] = Field(
         (),
         description="The services that this service depends on. If they fail together with this service, a single "
         "page names the cause.",
     )
-    checks: _Checks = Field(
+    checks: Annotated[_Checks, NeededBy.PROBES] = Field(
         (), description="The checks to run, each a URL or a check in shorthand. See docs/guide/services.md."
     )
-    version_header: HeaderName | None = Field(
+    version_header: Annotated[HeaderName | None, NeededBy.PROBES] = Field(
         None, description="The response header that holds the service's software version. See docs/reference/gate.md."
     )
-    counters: Counters | None = Field(
+    counters: Annotated[Counters | None, NeededBy.SCRAPES] = Field(
         None, description="The request counters that the service's own servers expose. See docs/reference/servers.md."
     )
     heartbeat: JobHeartbeat | None = Field(
@@ -151,33 +154,38 @@ class Service(Defaults):
     notify: Notices = Field(
         (), description="The destinations for this service's incidents, in addition to those in the top-level `notify`."
     )
-    dynamodb: Annotated[str, AfterValidator(_validate_endpoint_url)] | None = Field(
+    dynamodb: Annotated[str, AfterValidator(_validate_endpoint_url), NeededBy.PROBES] | None = Field(
         None,
         description="The URL of a DynamoDB or DynamoDB-compatible endpoint to probe. See "
         "docs/dynamodb/watch-dynamodb.md.",
     )
-    table: str = Field(
+    table: Annotated[Public, NeededBy.PROBES] = Field(
         "canary", min_length=1, description="For a `dynamodb` service, the table reserved for the canaries' probes."
     )
     replicas: Annotated[
-        tuple[RegionName, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])
+        tuple[RegionName, ...],
+        BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str]),
+        Holds.PUBLIC,
+        NeededBy.PROBES,
     ] = Field(
         (),
         description="For a `dynamodb` service with a global table, the regions that run canaries. The replication "
         "lag from those regions is measured.",
     )
-    profile: str | None = Field(None, description="For a `dynamodb` service, the AWS profile that has the access key.")
-    signing_region: str | None = Field(
+    profile: Annotated[Public | None, NeededBy.PROBES] = Field(
+        None, description="For a `dynamodb` service, the AWS profile that has the access key."
+    )
+    signing_region: Annotated[Public | None, NeededBy.PROBES] = Field(
         None,
         description="For a `dynamodb` service, the region that requests are signed for. Defaults to the region in "
         "the endpoint's host name.",
     )
-    access_key_id: str | None = Field(
+    access_key_id: Annotated[str | None, NeededBy.PROBES] = Field(
         None,
         description="For a `dynamodb` service, the id of the access key that signs requests. Defaults to "
         "canary.access_key_id.",
     )
-    secret_access_key_file: str | None = Field(
+    secret_access_key_file: Annotated[TokenFile | None, NeededBy.PROBES] = Field(
         None,
         description="For a `dynamodb` service, the file with the secret access key. Defaults to "
         "canary.secret_access_key_file.",
@@ -296,7 +304,11 @@ def _locations(*choices: LocationChoice) -> tuple[str, ...] | None:
 
 
 def _dynamodb_endpoint(service: Service, url: str) -> dict[str, Any]:
-    return endpoint_address(url) | {"addresses": service.addresses} | service.model_dump(include=set(ENDPOINT_KEYS))
+    return (
+        endpoint_address(url)
+        | {"addresses": service.addresses}
+        | service.model_dump(mode="json", include=set(ENDPOINT_KEYS))
+    )
 
 
 def _path_hops(services: Iterable[Service]) -> list[dict[str, str]]:

@@ -7,7 +7,7 @@ except over the alert settings, ``defaults.objective`` and ``time_zone``.
 
 import json
 from collections.abc import Iterator
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
@@ -20,6 +20,7 @@ from fivenines.config.report import Reports
 from fivenines.config.services import Services, expand_services
 from fivenines.config.teams import Teams, routes_to
 from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.model.settings import Holds, NeededBy
 from fivenines_core.model.time_zones import TimeZone
 
 
@@ -28,22 +29,22 @@ class Watched(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    services: Services = Field(
+    services: Annotated[Services, NeededBy.INVENTORY] = Field(
         {},
         description="The services to monitor, by name. Each has either its URLs, or settings such as checks and "
         "an objective.",
     )
-    defaults: Defaults = Field(
+    defaults: Annotated[Defaults, NeededBy.INVENTORY] = Field(
         Defaults(), description="The settings that apply to every service that does not set its own."
     )
     notify: Notices = Field(
         (), description="The destinations for pages (urgent notifications) and tickets (notifications that can wait)."
     )
     teams: Teams = Field({}, description="The teams by name, each with its destinations, escalation and hours.")
-    report: Reports | None = Field(
+    report: Annotated[Reports | None, NeededBy.ENGINE] = Field(
         None, description="A weekly or monthly report, or a list of them. If unset, reports are made only on demand."
     )
-    time_zone: TimeZone = Field(
+    time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC",
         description="The IANA time zone, such as Europe/Berlin, in which times are shown and in which reports, fire "
         "drills and maintenance are scheduled.",

@@ -7,6 +7,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from fivenines.config.durations import parse_duration
 from fivenines.config.ratios import parse_objective
+from fivenines_core.model.settings import Holds
 
 
 def _parse_limit_ms(value: Any) -> float:
@@ -23,11 +24,11 @@ class _Slow(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str)] = Field(
+    limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str), Holds.PUBLIC] = Field(
         description="The latency limit, such as 800 ms."
     )
-    objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)] = Field(
-        0.99, description="The fraction of successful responses that must arrive within the limit."
+    objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float), Holds.PUBLIC] = (
+        Field(0.99, description="The fraction of successful responses that must arrive within the limit.")
     )
 
     @property

@@ -12,11 +12,12 @@ from fivenines.config.origin import Origin, Purpose
 from fivenines.config.variable_names import with_check_names
 from fivenines.config.variable_needs import is_needed, probed_elsewhere, stand_ins
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import Use, fill_variables
 from fivenines_core.io.yaml_node import KeyPath
-from fivenines_core.io.yaml_values import SchemaShape, expand_home, values_of
+from fivenines_core.io.yaml_values import expand_home, values_of
 from fivenines_core.model.masking import register_secrets, without_secrets
 
 
@@ -26,32 +27,33 @@ class Source:
     ``tree`` has the variables filled in, and ``written`` has not. ``problems`` lists the reasons not to validate it.
     """
 
-    def __init__(self, text: str, name: str, purpose: Purpose) -> None:
+    def __init__(self, text: str, name: str, purpose: Purpose, shape: SchemaShape) -> None:
+        self._shape = shape
         self._environ = dict(os.environ)
         self._includes = Includes(self._environ)
         self.written = self._includes.parse(text, Path(name))
         if purpose.saved_variables is not None:
             self._environ = {**purpose.saved_variables(self._state_dir()), **self._environ}
         self._rejected_stand_ins: Counter[KeyPath] = Counter()
-        self.tree, self._variables = fill_variables(self.written, self._environ)
+        self.tree, self._variables = fill_variables(self.written, shape, self._environ)
         texts = {path: leaf.text() for path, leaf in self.tree.leaves()} if self._variables.filled else {}
         self._secrets = tuple(secret for use in self._variables.filled for secret in secrets_of(use, texts[use.path]))
         register_secrets(self._secrets)
         self._zone = purpose.zone
         elsewhere = probed_elsewhere(self.tree, purpose.zone) if self._variables.unset else ()
-        needed = (use for use in self._variables.unset if is_needed(use.path, purpose.needs, elsewhere))
+        needed = (use for use in self._variables.unset if is_needed(use, purpose.needs, elsewhere))
         needed = (use for use in needed if not any(use.path[: len(path)] == path for path in purpose.unused))
-        self.problems = [*map(_unset_message, needed), *mistakes(self.tree)]
+        self.problems = [*map(_unset_message, needed), *mistakes(self.tree, shape)]
 
     def _state_dir(self) -> Path:
         node = self.written.get("state_dir")
         if node is None or not isinstance(node.value, str):
             return DEFAULT_STATE_DIR
-        return Path(expand_home(fill_variables(node, self._environ)[0].text()))
+        return Path(expand_home(fill_variables(node, SchemaShape(), self._environ)[0].text()))
 
-    def values(self, shape: SchemaShape) -> dict[str, Any]:
+    def values(self) -> dict[str, Any]:
         """Return the settings as JSON values."""
-        return with_check_names(values_of(self.tree, shape), self.written)
+        return with_check_names(values_of(self.tree, self._shape), self.written)
 
     def try_other_stand_ins(self, locations: Iterable[KeyPath]) -> bool:
         """Replace the stand-ins that may have caused errors at ``locations``; return False if that cannot help."""
@@ -61,7 +63,7 @@ class Source:
         if exhausted or not suspects:
             self.problems = list(dict.fromkeys(map(_unset_message, exhausted)))
             return False
-        self.tree, _ = fill_variables(self.written, self._environ, self._stand_in)
+        self.tree, _ = fill_variables(self.written, self._shape, self._environ, self._stand_in)
         return True
 
     def _unset_near(self, path: KeyPath) -> list[Use]:

@@ -11,6 +11,7 @@ from cfa.config.destinations import Destination, Frozen
 from cfa.config.hours import Hours
 from fivenines.config.defaults import PositiveSeconds
 from fivenines.config.notify import Notices, as_list
+from fivenines_core.model.settings import Holds
 
 
 def _validate_name(name: str) -> str:
@@ -24,22 +25,24 @@ def _validate_name(name: str) -> str:
 class EscalationStep(Frozen):
     """Further teams to page when nobody has acknowledged in time."""
 
-    after: PositiveSeconds = Field(description="The time since the page, such as 10m.")
-    to: Annotated[tuple[str, ...], BeforeValidator(as_list, json_schema_input_type=str | list[str])] = Field(
-        min_length=1, description="The team to page, or a list of them."
+    after: Annotated[PositiveSeconds, Holds.PUBLIC] = Field(description="The time since the page, such as 10m.")
+    to: Annotated[tuple[str, ...], BeforeValidator(as_list, json_schema_input_type=str | list[str]), Holds.PUBLIC] = (
+        Field(min_length=1, description="The team to page, or a list of them.")
     )
 
 
 class Team(Frozen):
     """People who are notified about the services that name them as their `team`."""
 
-    title: Line | None = Field(None, description="The name that people read. Defaults to the team's name.")
+    title: Annotated[Line | None, Holds.PUBLIC] = Field(
+        None, description="The name that people read. Defaults to the team's name."
+    )
     notify: Notices = Field((), description="The team's destinations, written as in the top-level `notify`.")
     escalate: Annotated[
         tuple[EscalationStep, ...],
         BeforeValidator(as_list, json_schema_input_type=EscalationStep | list[EscalationStep]),
     ] = Field((), description="Who else is paged if a page about one of the team's services is not acknowledged.")
-    tickets: Hours | None = Field(
+    tickets: Annotated[Hours | None, Holds.PUBLIC] = Field(
         None,
         description="The hours in `time_zone` that tickets wait for, such as mon-fri 09:00-18:00. Pages never wait.",
     )

@@ -14,8 +14,8 @@ from pydantic import BaseModel, ConfigDict
 
 from canary.config import CanaryConfig
 from canary.config.share import SETTING_GROUPS, Part, Written
-from canary.kinds.short_checks import SHARED_OPTIONS
 from fivenines.config.check_locations import check_locations, child, endpoint_locations, node_at
+from fivenines.config.defaults import SHARED_OPTIONS
 from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
 from fivenines_core.io.yaml_node import KeyPath, Node
 

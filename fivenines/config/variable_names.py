@@ -10,9 +10,10 @@ from typing import Any
 
 from canary.kinds.registry import KINDS
 from canary.kinds.short_checks import TARGET_KEYS, UNNAMED, expand_check
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.variables import REFERENCE
 from fivenines_core.io.yaml_node import Node
-from fivenines_core.io.yaml_values import SchemaShape, values_of
+from fivenines_core.io.yaml_values import values_of
 
 
 def with_check_names(values: dict[str, Any], written: Node) -> dict[str, Any]:

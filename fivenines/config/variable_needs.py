@@ -11,29 +11,22 @@ from canary.config import CanaryConfig
 from canary.kinds.registry import KINDS
 from fivenines.config.check_locations import check_locations, endpoint_locations, node_at, written_in
 from fivenines.config.services import OWN_LOCATION
-from fivenines_core.io.variables import FREE_KEYS
+from fivenines_core.io.variables import Use
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.settings import NeededBy
 
-COMMANDS = "commands"
-"""Stands for ``status`` and the other commands that neither probe nor notify."""
 _STAND_IN_MARK = "unset-variable-"
 
-_SECTIONS = ("cluster", "canary", "collector", "gateway", "cfa", "console", "traffic")
-_SCHEDULE_KEYS = {"name", "service", "from", "every", "within", "cadence_seconds", "deadline_seconds", "zones", "addresses", "hosts_per_zone"}  # fmt: skip
-"""What the alarm engine must know of the checks."""
-_ALERT_KEYS = {"objective", "slow", "page_after", "quorum", "remind", "runbook", "owner", "title", "needs", "heartbeat"}
 
-
-def is_needed(path: KeyPath, sections: Collection[str] | None, elsewhere: Collection[KeyPath] = ()) -> bool:
-    """Return True if the setting at ``path`` matters to one of ``sections``, or to :data:`COMMANDS` among them.
+def is_needed(use: Use, sections: Collection[str] | None, elsewhere: Collection[KeyPath] = ()) -> bool:
+    """Return True if a variable matters to one of ``sections``, which are named as in ``NeededBy``.
 
     None means all sections. No canary of this machine uses the settings under the paths in ``elsewhere``.
     """
-    readers = _readers(path)
-    if readers is None:
+    path, needs = use.path, [mark for mark in use.shape.marks if isinstance(mark, NeededBy)]
+    if not needs or NeededBy.ALL in needs:
         return True
-    if COMMANDS in readers:  # the gateway needs as much of the inventory and the addresses as they do
-        readers.add("gateway")
+    readers = {section for need in needs for section in need.value}
     if "from" not in path[-2:] and any(path[:length] in elsewhere for length in range(1, len(path) + 1)):
         readers -= {"canary"}
     return bool(readers) if sections is None else not readers.isdisjoint(sections)
@@ -64,33 +57,6 @@ def _own_zones(tree: Node) -> set[str]:
 
 def _names(node: Node) -> set[str]:
     return {name.strip() for _, leaf in node.leaves() for name in leaf.text().split(",")}
-
-
-def _readers(path: KeyPath) -> set[str] | None:
-    """Return the sections that use the setting, or None if all do."""
-    section, keys = path[0], path[2:] if path[0] == "services" else path[1:]
-    is_schedule = FREE_KEYS.isdisjoint(keys) and not _SCHEDULE_KEYS.isdisjoint(keys)
-    schedule = {"cfa", COMMANDS} if is_schedule else set()
-    match (section, *keys):
-        case ("notify", *_) | ("services", "notify", *_) | ("cfa", "destinations" | "heartbeat", *_):
-            return {"cfa"}
-        case ("services", "heartbeat", "token" | "token_file") | ("teams", _, "notify", *_):
-            return {"cfa"}
-        case ("services" | "defaults", "team"):
-            return None
-        case ("services", "counters", *_) | ("collector", "service_counters" | "scrape", *_):
-            return {"collector"}
-        case ("services" | "defaults", key, *_) if key in _ALERT_KEYS:
-            return {"cfa", "canary", COMMANDS}
-        case ("services" | "defaults", *_) | ("canary", "checks" | "endpoints", *_):
-            return {"canary"} | schedule
-        case ("gateway", "data_dir"):
-            return None
-        case ("grafana" | "backup", *_):
-            return {str(section)}
-        case ("report", *_):
-            return {"cfa", COMMANDS}
-    return {str(section), COMMANDS} | schedule if section in _SECTIONS else None
 
 
 def is_stand_in(text: str) -> bool:

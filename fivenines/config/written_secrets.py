@@ -1,4 +1,4 @@
-"""Find a credential that is written in a check's settings, instead of being named as a variable or a file (pure)."""
+"""Find a credential that is written in a check's settings, instead of being named as a variable or a file (shell)."""
 
 import json
 import re
@@ -6,16 +6,16 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+from canary.kinds.short_checks import WrittenCheck
 from canary.web.templates import PLACEHOLDER
+from fivenines_core.io.schema_shape import SchemaShape, shape_of
 from fivenines_core.io.variables import REFERENCE
 from fivenines_core.model.masking import SECRET_NAME
+from fivenines_core.model.settings import Holds
 from fivenines_core.model.tokens import token_spans
 
 _NAMED = "\ue000"
 """Replaces a variable or a journey's placeholder, which name a value and do not hold it."""
-_NEVER_SENT = re.compile(r"expect(_\w+)?|lacks(_\w+)?|require|keep|name|service|\w+_files?")
-_PARAMETER_GROUPS = ("headers", "params")
-_FIELD_GROUPS = ("json", "form", "env", "options")
 _SECRET_FIELD = re.compile(
     r"(?i)(pass(w(or)?d|phrase)?|pwd|secret|token|credentials?|authorization|cookie|[a-z][_-]?key)$"
 )
@@ -43,34 +43,33 @@ _LOGIN_LINE = re.compile(r"(?im)^(?:AUTH|PASS|\w+ LOGIN) +(?:\S+ +)?(?!(?:TLS|SS
 
 def written_secret(settings: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the keys that lead to the first credential in a check's full or shorthand settings, or () if none."""
-    return next(_in_settings(settings, ()), ())
+    return next(_in_settings(settings, shape_of(WrittenCheck), ()), ())
 
 
-def _in_settings(value: Any, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
-    key = path[-1] if path else ""
-    if _NEVER_SENT.fullmatch(key):
+def _in_settings(value: Any, shape: SchemaShape, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
+    if Holds.EXPECTATION in shape.marks or shape.is_public:
         return
-    if key in _PARAMETER_GROUPS and isinstance(value, dict):
+    if Holds.PARAMETERS in shape.marks and isinstance(value, dict):
         yield from ((*path, name) for name, text in value.items() if _is_secret_parameter(name, _text(text)))
-    elif key in _FIELD_GROUPS:
+    elif Holds.FIELDS in shape.marks:
         yield from [path] if _has_secret_field(value, "") else []
-    elif key in ("run", "command"):
+    elif Holds.COMMAND in shape.marks:
         yield from [path] if _has_secret_argument(" ".join(value) if isinstance(value, list) else value) else []
     elif isinstance(value, dict):
         for name, entry in value.items():
-            yield from _in_settings(entry, (*path, name))
+            yield from _in_settings(entry, shape.child(name), (*path, name))
     elif isinstance(value, list):
         for entry in value:
-            yield from _in_settings(entry, path)
-    elif isinstance(value, str) and _is_secret_setting(key, value):
+            yield from _in_settings(entry, shape.child(0), path)
+    elif isinstance(value, str) and _is_secret_setting(shape, value):
         yield path
 
 
-def _is_secret_setting(key: str, written: str) -> bool:
+def _is_secret_setting(shape: SchemaShape, written: str) -> bool:
     text = _text(written)
-    if key in ("password", "token", "client_secret"):
+    if Holds.SECRET in shape.marks:
         return _NAMED not in text and text not in ("", "null", "~")
-    if key in ("body", "send"):
+    if Holds.BODY in shape.marks:
         return _has_secret_field(written, "") or any(map(_is_literal, _LOGIN_LINE.findall(text)))
     return _has_secret_url(text)
 

@@ -14,10 +14,11 @@ from fivenines.drills.figures import Duration, ExpectedFigure, Figure
 from fivenines.drills.power_off import RandomPowerOffs
 from fivenines.drills.region_loss import ExpectedRegionLoss
 from fivenines_core.io.encodings import FileError
+from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.validation_errors import explain_errors
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_tree import parse_document
-from fivenines_core.io.yaml_values import shape_of, values_of
+from fivenines_core.io.yaml_values import values_of
 
 MAX_SCENARIO_BYTES = 256 * 1024
 

@@ -3,37 +3,31 @@
 ``fivenines config check`` and reloads run these checks. They use no network.
 """
 
-import re
-import ssl
 from collections.abc import Collection, Iterator
 from pathlib import Path
-from urllib.parse import urlsplit
 
 from pydantic import BaseModel
 
 from canary.kinds.kind import Kind, NotPermitted
 from cfa.api.ping_tokens import token_problems
-from cfa.delivery.destinations.by_apprise import MissingPackage, import_apprise
-from dashboards.config.logo import read_logo
+from cfa.config import CfaConfig
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations
+from fivenines.config.setting_checks import check_file, check_form
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import is_stand_in
-from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
-from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.io.certificates import UnusableFile
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.settings import NeededBy, fields_with, walk
 
 SECTIONS = tuple(
     name
     for name, field in Config.model_fields.items()
     if name not in (*Watched.model_fields, "unfilled") and isinstance(field.default, BaseModel)
 )
-_URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
-_MAY_BE_PATHS = ("collector.history.", "cfa.destinations.", "canary.checks.")
-_MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"}
 
 
 def find_problems(config: Config, files_of: Collection[str], *, permissions: bool = True) -> Iterator[str]:
@@ -47,6 +41,7 @@ def find_problems(config: Config, files_of: Collection[str], *, permissions: boo
         skip = {".".join(key.split(".")[:3]) for key, _ in problems}
         yield from check_problems(config, skip, permissions=permissions)
     if "cfa" in files_of:
+        yield from _apprise_problems(config, {".".join(key.split(".")[:3]) for key, _ in problems})
         for name, problem in token_problems(config.cfa.jobs).items():
             if all(key != f"cfa.jobs.{name}.token_file" for key, _ in problems):
                 is_shorthand = name in config.services
@@ -59,6 +54,26 @@ def check_problems(config: Config, skip: Collection[str] = (), *, permissions: b
     for index, (check, location) in enumerate(zip(config.canary.checks, locations, strict=False)):
         if f"canary.checks.{index}" not in skipped and (problem := setup_problem(check, permissions=permissions)):
             yield _at(config, location, problem)
+
+
+def destination_problems(config: Config) -> list[str]:
+    """Return a line for each file or library that keeps a notification from being sent. Nothing is sent."""
+    own = tuple(f"cfa.{name}." for name in fields_with(CfaConfig, NeededBy.NOTIFICATIONS))
+    problems = {key: problem for key, problem in _setting_problems(config, ("cfa",)) if key.startswith(own)}
+    skip = {".".join(key.split(".")[:3]) for key in problems}
+    return list(dict.fromkeys((*problems.values(), *_apprise_problems(config, skip))))
+
+
+def _apprise_problems(config: Config, skip: Collection[str]) -> Iterator[str]:
+    """Yield what Apprise objects to. Only the library knows which URLs are valid."""
+    for index, destination in enumerate(config.cfa.destinations):
+        written = str(destination.url_file or destination.url)
+        if destination.kind == "apprise" and f"cfa.destinations.{index}" not in skip and not is_stand_in(written):
+            from cfa.delivery.destinations.by_apprise import url_problem  # noqa: PLC0415 -- only if it is configured
+
+            if problem := url_problem(destination):
+                places = (path for path, leaf in config.origin.tree.leaves() if Path(leaf.text()) == Path(written))
+                yield _at(config, next(places, ("notify",)), problem)
 
 
 def place_of(config: Config, key: str) -> str:
@@ -89,21 +104,23 @@ def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tup
         lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf
     elsewhere = _probed_elsewhere(config)
     for section in SECTIONS:
-        for setting_key, model, name, value in _walk_settings(getattr(config, section), section):
+        for setting in walk(getattr(config, section), section):
+            setting_key, _, name, value = setting
             key, bad_value = setting_key, value
+            is_unknown = config.origin.unset and is_stand_in(str(value))
             try:
-                if isinstance(value, str) and not (config.origin.unset and is_stand_in(value)):
-                    _check_text(setting_key, name, value)
+                if isinstance(value, str) and not is_unknown:
+                    check_form(setting, value)
                 is_local = section in files_of and ".".join(setting_key.split(".")[:3]) not in elsewhere
-                if is_local and not _is_generated_later(value, config):
-                    _check_local_file(model, name, value)
+                if is_local and not (is_unknown or _is_generated_later(value, config)):
+                    check_file(setting)
             except UnusableFile as error:
                 key, bad_value, problem = (
                     setting_key.replace(name, error.setting),
                     error.file,
                     f"{error.file} {error.problem}",
                 )
-            except (MissingPackage, OSError, ValueError) as error:
+            except (OSError, ValueError) as error:
                 problem = str(error)
             else:
                 continue
@@ -122,72 +139,7 @@ def _probed_elsewhere(config: Config) -> set[str]:
     }
 
 
-def _walk_settings(model: BaseModel, prefix: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
-    """Yield (full key, model, field name, value) for each string and path that is set."""
-    for name, value in model:
-        if name not in model.model_fields_set:
-            continue
-        entries = (
-            dict(enumerate(value)) if isinstance(value, tuple) else value if isinstance(value, dict) else {"": value}
-        )
-        for index, entry in entries.items():
-            key = f"{prefix}.{name}.{index}".removesuffix(".")
-            if isinstance(entry, BaseModel):
-                yield from _walk_settings(entry, key)
-            elif isinstance(entry, str | Path):
-                yield key, model, name, entry
-
-
 def _is_generated_later(value: str | Path, config: Config) -> bool:
     """Return True for a secret or certificate that ``fivenines up`` has yet to generate."""
     folders = (config.state_dir / "secrets", config.state_dir / "certificates")
     return isinstance(value, Path) and value.parent in folders and not value.parent.exists()
-
-
-def _check_text(key: str, name: str, text: str) -> None:
-    """Raise ValueError if a setting that must be a URL, a host name or a regular expression is malformed."""
-    if name in _URLS and text and (text.startswith(("http:", "https:")) or not key.startswith(_MAY_BE_PATHS)):
-        if not _is_url(text):
-            raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
-    elif name.endswith("host") and re.search(r"[/@,\s]|^[^:]+:\d+$", text):
-        raise ValueError(f"write a host's name or IP address alone, without scheme and port, not {text!r}")
-    elif name == "table_groups":
-        try:
-            re.compile(text)
-        except re.error as error:
-            raise ValueError(f"not a regular expression: {error}") from error
-
-
-def _is_url(text: str) -> bool:
-    try:
-        parts = urlsplit(text)
-        port = parts.port
-    except ValueError:
-        return False
-    return parts.scheme in ("http", "https") and bool(re.fullmatch(r"[^\s,;]+", parts.hostname or "")) and port != 0
-
-
-def _check_local_file(model: BaseModel, name: str, value: str | Path) -> None:
-    """Load a file or library the way its component will; raise MissingPackage, OSError or ValueError if that fails."""
-    if name == "kind" and value == "apprise":
-        import_apprise()
-    if not isinstance(value, Path) or not name.endswith(("_file", "_files")):
-        return
-    if re.match(r"\w\w+:/", str(value)):
-        raise ValueError("this is an address; write it into a file, and name that file")
-    if name.endswith("ca_file"):
-        verifying_context(value, name)
-    elif name.endswith("certificate_file"):
-        prefix = name.removesuffix("certificate_file")
-        load_certificate(
-            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), value, getattr(model, f"{prefix}key_file") or value, prefix
-        )
-    elif name == "url_file" and getattr(model, "kind", None) != "apprise":
-        if not _is_url(read_token(value)):
-            raise ValueError(f"{value} holds no http:// or https:// address; write the address alone, without quotes")
-    elif name == "status_logo_file":
-        read_logo(value)
-    elif name in _MULTILINE_SECRETS:
-        read_secret(value)
-    elif not hasattr(model, f"{name.removesuffix('key_file')}certificate_file"):  # a key is checked with its cert
-        read_token(value)

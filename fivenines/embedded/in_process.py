@@ -28,6 +28,7 @@ from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save, saved_settings
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
 from fivenines.embedded.sign_in import open_console_warnings
+from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.troubles import TROUBLES
@@ -60,7 +61,11 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
         backups = BackupSchedule(lambda: reloader.config)
-        async with _MonitoringComponents(config, resolved, listen).running(reloader), backups.running():
+        async with (
+            announcing_unusable_destinations(reloader),
+            _MonitoringComponents(config, resolved, listen).running(reloader),
+            backups.running(),
+        ):
             used_folder.remember_files(resolved)
             release_free_memory()
             yield resolved

@@ -14,12 +14,12 @@ from fivenines.clients.running import RUNNING, Running
 from fivenines.config import Config, load
 from fivenines.config.origin import Purpose
 from fivenines.config.shorthand import Watched
-from fivenines.config.variable_needs import COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.variables import escape_variables
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
+from fivenines_core.model.settings import COMMANDS
 
 RESOLVED, GIVEN, VARIABLES = "resolved.json", "given.json", "variables.json"
 SHORTHAND_SECTIONS = set(Watched.model_fields)

@@ -3,13 +3,13 @@
 import asyncio
 import random
 from importlib.util import find_spec
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.settings import CaFile, CertificateFile, KeyFile, SecretFile, TokenFile
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
@@ -23,18 +23,20 @@ class NatsAccess(BaseModel):
     servers: tuple[str, ...] = Field(
         min_length=1, description="One or more servers of a NATS cluster, as nats://host:4222 or tls://host:4222."
     )
-    token_file: Path | None = Field(None, description="The file with the NATS server's authorization token.")
-    credentials_file: Path | None = Field(
+    token_file: TokenFile | None = Field(None, description="The file with the NATS server's authorization token.")
+    credentials_file: SecretFile | None = Field(
         None, description="A NATS user's .creds file, as written by the nsc tool. Requires the Python package nkeys."
     )
-    nkey_file: Path | None = Field(
+    nkey_file: SecretFile | None = Field(
         None, description="The file with the seed of a NATS user's NKey. Requires the Python package nkeys."
     )
-    ca_file: Path | None = Field(
+    ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the NATS server's certificate. Defaults to the system's CAs."
     )
-    certificate_file: Path | None = Field(None, description="The client certificate, if the NATS server requires one.")
-    key_file: Path | None = Field(None, description="The private key of the client certificate.")
+    certificate_file: CertificateFile | None = Field(
+        None, description="The client certificate, if the NATS server requires one."
+    )
+    key_file: KeyFile | None = Field(None, description="The private key of the client certificate.")
 
     @model_validator(mode="after")
     def _check_credentials(self) -> Self:

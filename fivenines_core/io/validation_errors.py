@@ -6,8 +6,8 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_node import KeyPath, Node
-from fivenines_core.io.yaml_values import SchemaShape
 from fivenines_core.model.masking import MIN_EMBEDDED_CHARS, without_secrets
 
 MAX_ERRORS_SHOWN = 20

@@ -4,36 +4,28 @@ import re
 from collections.abc import Iterator
 from urllib.parse import unquote
 
-from fivenines_core.io.variables import FREE_KEYS, Use
+from fivenines_core.io.variables import Use
 from fivenines_core.model.masking import SECRET_NAME, Secret
+from fivenines_core.model.settings import Holds
 
 _POSSIBLE_SECRET = re.compile(r"(?is).{8,}|(?=.*[a-z])(?=.*\d).{3,}")
 """Such a value is masked everywhere, whatever its name. Another, such as ``prod`` or ``200``, only in its own URL."""
 _ABBREVIATED_NAME = re.compile(r"(?i)(^|_)(pw|pin|otp)($|_)")
-_PUBLIC_KEY = re.compile(
-    r"name|service|title|owner|runbook|needs|objective|every|within|slow|limit|page_after|remind|grace|cron|to|from"
-    r"|server|table|profile|replicas|addresses|include|(\w+_)?(files?|dir|hosts?|ports?|zones?|region|seconds|ms|days)"
-)
-"""Settings that people need to see, or that hold no secret by their nature."""
-_SECRET_URL_KEYS = {"slack", "apprise"}
-"""Destinations whose URL is secret in all its parts."""
 _URL = re.compile(r"\w+://(?:(?P<login>[^/?#]*)@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)\??(?P<query>.*)", re.DOTALL)
 
 
 def secrets_of(use: Use, text: str) -> Iterator[Secret]:
     """Yield the secrets among the value of ``use``, which is part of the setting ``text``."""
-    keys = [key for key in use.path[2 if use.path[0] == "services" else 0 :] if isinstance(key, str)]
-    is_free = not FREE_KEYS.isdisjoint(keys)
-    settings = keys[-2:] if keys[-2:-1] in (["zones"], ["header_files"]) else keys[-1:]
-    if not use.value or (not is_free and any(map(_PUBLIC_KEY.fullmatch, settings))):
+    if not use.value or use.shape.is_public:
         return
-    names = (use.name, *keys[-1:])
+    is_all_secret = not use.shape.marks.isdisjoint({Holds.SECRET, Holds.SECRET_URL})
+    names = (use.name, *[key for key in use.path if isinstance(key, str)][-1:])  # users name headers and fields
     is_named = any(SECRET_NAME.search(name) or _ABBREVIATED_NAME.search(name) for name in names)
     is_secret = is_named or bool(_POSSIBLE_SECRET.fullmatch(use.value))
     url = _URL.fullmatch(text)
     if url:
         yield from _url_secrets(url, use, is_secret=is_secret)
-    if (is_secret and not url) or not _SECRET_URL_KEYS.isdisjoint(keys):
+    if (is_secret and not url) or is_all_secret:
         yield from map(Secret, dict.fromkeys((use.value, unquote(use.value))))
 
 

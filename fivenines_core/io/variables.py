@@ -9,13 +9,11 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import quote
 
+from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.settings import Holds, Unset
 
 REFERENCE = re.compile(r"\$\$\{|\$\{(?P<name>[A-Za-z_]\w*)(?::-(?P<default>[^{}]*))?\}|\$\{", re.ASCII)
-_LITERAL_KEYS = {"body", "json", "send", "expect", "expect_body", "expect_body_pattern", "expect_headers", "expect_json", "expect_answers"}  # fmt: skip
-"""Keys whose text may contain ``${…}`` for the target's sake, so that an unset variable stays as written."""
-FREE_KEYS = {"headers", "json", "form", "options", "env", "params", "expect", "expect_json", "expect_headers"}
-"""Settings whose own keys the user chooses, so that those keys say nothing about their values."""
 _BEFORE_PASSWORD = re.compile(r"\w+://[^/?#@]*")
 _AFTER_PASSWORD = re.compile(r"[^/?#]*@")
 _BEFORE_PARAMETER = re.compile(r"(?:\w+://|/)[^\s?]*\?(?:\S*&)?[^\s=&]+=")
@@ -28,6 +26,7 @@ class Use:
     name: str
     path: KeyPath
     node: Node
+    shape: SchemaShape
     value: str = ""
     before: str = ""
 
@@ -46,7 +45,10 @@ class Variables:
 
 
 def fill_variables(
-    tree: Node, environ: Mapping[str, str], stand_in: Callable[[Use], str] = lambda use: f"${{{use.name}}}"
+    tree: Node,
+    shape: SchemaShape,
+    environ: Mapping[str, str],
+    stand_in: Callable[[Use], str] = lambda use: f"${{{use.name}}}",
 ) -> tuple[Node, Variables]:
     """Return a copy of ``tree`` with the variables filled in. ``stand_in`` gives the text for one that is unset."""
     variables = Variables()
@@ -56,13 +58,23 @@ def fill_variables(
             return replace(node, value={key: fill(child, (*path, key)) for key, child in node.value.items()})
         if isinstance(node.value, list):
             return replace(node, value=[fill(child, (*path, index)) for index, child in enumerate(node.value)])
-        return _fill_text(node, path, environ, stand_in, variables) if "$" in node.value else node
+        return (
+            _fill_text(node, path, shape.at(path), environ, stand_in, variables=variables)
+            if "$" in node.value
+            else node
+        )
 
     return fill(tree, ()), variables
 
 
 def _fill_text(
-    node: Node, path: KeyPath, environ: Mapping[str, str], stand_in: Callable[[Use], str], variables: Variables
+    node: Node,
+    path: KeyPath,
+    shape: SchemaShape,
+    environ: Mapping[str, str],
+    stand_in: Callable[[Use], str],
+    *,
+    variables: Variables,
 ) -> Node:
     written, text, position, filled = node.text(), "", 0, {}
     for match in REFERENCE.finditer(written):
@@ -74,15 +86,15 @@ def _fill_text(
             text += match["default"]
         elif name in environ:
             value = _escape_in_url(environ[name], text, written[position:])
-            variables.filled.append(Use(name, path, node, value, text))
+            variables.filled.append(Use(name, path, node, shape, value, text))
             filled[name] = value
             text += value
-        elif is_literal(path):
+        elif Unset.STAYS in shape.marks:
             text += match[0]
         else:
-            variables.unset.append(use := Use(name, path, node))
+            variables.unset.append(use := Use(name, path, node, shape))
             text += stand_in(use)
-    variables.warnings += [node.message(path, warning) for warning in _warnings(written, path, environ)]
+    variables.warnings += [node.message(path, warning) for warning in _warnings(written, shape, environ)]
     result = replace(node, value=text + written[position:], filled=filled if "${" in written else None)
     return replace(result, plain=False) if filled and result.is_null else result
 
@@ -96,15 +108,15 @@ def _escape_in_url(value: str, before: str, after: str) -> str:
     return value
 
 
-def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[str]:
-    warnings, is_command = [], "run" in path[2:]  # a shell has its own uses for $
+def _warnings(written: str, shape: SchemaShape, environ: Mapping[str, str]) -> list[str]:
+    warnings, is_command = [], Holds.COMMAND in shape.marks  # a shell has its own uses for $
     for match in REFERENCE.finditer(written):
         name = match["name"]
-        if match[0] == "${" and not (is_command or is_literal(path)):
+        if match[0] == "${" and not (is_command or Unset.STAYS in shape.marks):
             warnings.append("this ${ stays as written; write ${NAME} or ${NAME:-default} for a variable, or else $${")
         elif name is None or match["default"] is not None:
             continue
-        elif name not in environ and is_literal(path):
+        elif name not in environ and Unset.STAYS in shape.marks:
             warnings.append(f"{name} is not set, so {match[0]} stays as written; set it, or write ${match[0]}")
         elif environ.get(name) == "":
             warnings.append(f"{name} is set but empty; if that is meant, write ${{{name}:-}}")
@@ -113,11 +125,6 @@ def _warnings(written: str, path: KeyPath, environ: Mapping[str, str]) -> list[s
             name = match[2] if match[2] in environ or "_" in match[2] else "NAME"  # it may be a password
             warnings.append(f"${name} stays as written; for the variable, write ${{{name}}}")
     return warnings
-
-
-def is_literal(path: KeyPath) -> bool:
-    """Return True for a request's body and the expected response."""
-    return not _LITERAL_KEYS.isdisjoint(path[2:])  # the second key may be a service's name
 
 
 def escape_variables(value: Any) -> Any:

@@ -20,6 +20,7 @@ class TroubleKind(StrEnum):
     REPLICAS_INDISTINCT = "replicas_indistinct"
     COUNTERS_UNREADABLE = "counters_unreadable"
     RELOAD_REJECTED = "reload_rejected"
+    DESTINATION_UNUSABLE = "destination_unusable"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 

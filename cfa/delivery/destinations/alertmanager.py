@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from cfa.config.destinations import NO_CREDENTIALS, Access
+from cfa.config import CfaConfig
+from cfa.config.destinations import NO_CREDENTIALS, Access, Destination
 from cfa.delivery.destinations.alert import build_alert
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.incidents.notification import Notification
@@ -35,3 +36,8 @@ class AlertmanagerDestination:
     async def close(self) -> None:
         """Close the HTTP connections."""
         await self._poster.close()
+
+
+def build(name: str, settings: Destination, _config: CfaConfig, context: MessageContext) -> AlertmanagerDestination:
+    """Return the client for these settings."""
+    return AlertmanagerDestination(name, settings.url_file or settings.url, context, settings)

@@ -10,10 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, TypeVar
 
+from cfa.config import CfaConfig
+from cfa.config.destinations import Destination
 from cfa.delivery.destinations.apprise_failure import combined
 from cfa.delivery.destinations.apprise_plugin import Plugin, read_receivers
 from cfa.delivery.destinations.apprise_receivers import is_owed
-from cfa.delivery.destinations.http import SecretSource
+from cfa.delivery.destinations.http import SecretSource, SecretText
 from cfa.delivery.destinations.layout import Entry, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
@@ -34,6 +36,8 @@ def import_apprise() -> Any:
         import apprise  # noqa: PLC0415 -- an extra
     except ImportError as error:
         raise MissingPackage(REMEDY) from error
+    for logger in ("apprise", "urllib3"):  # both log URLs, which are secrets
+        logging.getLogger(logger).setLevel(logging.CRITICAL)
     return apprise
 
 
@@ -49,8 +53,6 @@ class AppriseDestination:
         self._context = context
         self._dedup_prefix = dedup_prefix
         self._library = import_apprise()
-        for logger in ("apprise", "urllib3"):  # both log URLs, which are secrets
-            logging.getLogger(logger).setLevel(logging.CRITICAL)
         self._next_turns: dict[tuple[str, bool], float] = {}
         """The time of each receiver's next request. Pages take turns apart from the rest, so as not to wait for it."""
         self._pauses: dict[str, tuple[float, str]] = {}
@@ -107,3 +109,19 @@ async def _in_thread(call: Callable[[], T]) -> T:
     result = asyncio.get_running_loop().run_in_executor(thread, call)
     thread.shutdown(wait=False)
     return await result
+
+
+def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> AppriseDestination:
+    """Return the client for these settings."""
+    return AppriseDestination(
+        name, settings.url_file or SecretText(settings.url), context, dedup_prefix=config.dedup_prefix
+    )
+
+
+def url_problem(settings: Destination) -> str | None:
+    """Return the reason why Apprise cannot use a destination's URLs, if there is one. Nothing is sent."""
+    try:
+        read_receivers(import_apprise(), settings.url_file or SecretText(settings.url), "")
+    except (MissingPackage, DeliveryFailed) as error:
+        return str(error)
+    return None

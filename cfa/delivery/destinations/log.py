@@ -8,6 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
+from cfa.config import CfaConfig
+from cfa.config.destinations import Destination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import LOG, Notification
 from cfa.messages.compose import compose, heading
@@ -20,6 +22,7 @@ MAX_BYTES = 5_000_000
 """A larger file is renamed to ``pages.log.1``, which replaces the one before."""
 TAIL_BYTES = 256 * 1024
 """Size of the file's tail that is searched for an earlier copy of a notification."""
+PAGES_FILE = "pages.log"
 
 
 class LogDestination:
@@ -88,3 +91,9 @@ def _append_once(path: Path, stamp: str, text: str) -> bool:
             file.truncate(end)  # half a page would pass for a whole one at the next attempt
             raise
     return True
+
+
+def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> LogDestination:
+    """Return the client for these settings."""
+    path = Path(settings.url.removeprefix("file://")) if settings.url else config.data_dir / PAGES_FILE
+    return LogDestination(path, context, name)

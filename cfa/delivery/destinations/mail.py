@@ -25,7 +25,8 @@ from functools import cache
 
 import aiosmtplib
 
-from cfa.config.destinations import SmtpConfig
+from cfa.config import CfaConfig
+from cfa.config.destinations import Destination, SmtpConfig
 from cfa.delivery.destinations.http import read_secret
 from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
 from cfa.delivery.destinations.mail_html import mail_html
@@ -239,3 +240,9 @@ def new_message(sender: str, recipients: Sequence[str], now: float) -> EmailMess
     message["Date"] = format_datetime(dt.datetime.fromtimestamp(now, tz=dt.UTC))
     message["Auto-Submitted"] = "auto-generated"
     return message
+
+
+def build(name: str, settings: Destination, _config: CfaConfig, context: MessageContext) -> SmtpDestination:
+    """Return the client for these settings."""
+    assert settings.smtp is not None
+    return SmtpDestination(name, settings.smtp, context)

@@ -7,9 +7,10 @@ API limits: 1,024 characters of summary, 255 of dedup_key, and 512 kB for the ev
 
 from typing import Any
 
-from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access
+from cfa.config import CfaConfig
+from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access, Destination
 from cfa.delivery.destinations.alert import rfc3339
-from cfa.delivery.destinations.http import JsonPoster, SecretSource, read_secret
+from cfa.delivery.destinations.http import JsonPoster, SecretSource, SecretText, read_secret
 from cfa.incidents.notification import Notification, PagerEvent
 from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
@@ -95,3 +96,9 @@ def _details(message: Message) -> dict[str, Any]:
     for label, text, _ in message.facts:
         details[label] = shorten(f"{details[label]}\n{text}" if label in details else text, MAX_TEXT_CHARS)
     return details | {"page": shorten(message.text, MAX_TEXT_CHARS)}
+
+
+def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> PagerDutyDestination:
+    """Return the client for these settings."""
+    key = settings.routing_key_file or SecretText(settings.routing_key or "")
+    return PagerDutyDestination(name, key, context, settings.url, settings, dedup_prefix=config.dedup_prefix)

@@ -2,8 +2,9 @@
 
 from collections.abc import Sequence
 
-from cfa.config.destinations import NO_CREDENTIALS, Access
-from cfa.delivery.destinations.http import JsonPoster, SecretSource
+from cfa.config import CfaConfig
+from cfa.config.destinations import NO_CREDENTIALS, Access, Destination
+from cfa.delivery.destinations.http import JsonPoster, SecretSource, SecretText
 from cfa.delivery.destinations.layout import Entry, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import MAX_DIGEST_ENTRIES, build_digest, build_message
@@ -39,3 +40,8 @@ class SlackDestination:
     async def close(self) -> None:
         """Close the HTTP connections."""
         await self._poster.close()
+
+
+def build(name: str, settings: Destination, _config: CfaConfig, context: MessageContext) -> SlackDestination:
+    """Return the client for these settings."""
+    return SlackDestination(name, settings.url_file or SecretText(settings.url), context, settings)

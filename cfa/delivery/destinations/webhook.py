@@ -10,7 +10,8 @@ from pathlib import Path
 
 import msgspec
 
-from cfa.config.destinations import NO_CREDENTIALS, Access
+from cfa.config import CfaConfig
+from cfa.config.destinations import NO_CREDENTIALS, Access, Destination
 from cfa.delivery.destinations.alert import webhook_body
 from cfa.delivery.destinations.http import JsonPoster, read_secret
 from cfa.incidents.notification import Notification
@@ -57,3 +58,11 @@ class WebhookDestination:
     async def close(self) -> None:
         """Close the HTTP connections."""
         await self._poster.close()
+
+
+def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> WebhookDestination:
+    """Return the client for these settings."""
+    url = settings.url_file or settings.url
+    return WebhookDestination(
+        name, url, context, settings, secret_file=settings.secret_file, dedup_prefix=config.dedup_prefix
+    )

@@ -1,0 +1,67 @@
+"""Check one setting as its marks demand: the form of its text, or the content of its file (shell)."""
+
+import re
+import ssl
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from cfa.config.destinations import Destination
+from dashboards.config.logo import read_logo
+from fivenines_core.io.certificates import load_ca_file, load_certificate
+from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.model.settings import File, Form, Setting, fields_with
+
+
+def check_form(setting: Setting, text: str) -> None:
+    """Raise ValueError if a setting that must be a URL, a host name or a regular expression is malformed."""
+    marks = setting.marks
+    must_be_url = Form.URL in marks or (Form.URL_OR_PATH in marks and text.startswith(("http:", "https:")))
+    if must_be_url and text and not _is_url(text):
+        raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
+    if Form.HOST in marks and re.search(r"[/@,\s]|^[^:]+:\d+$", text):
+        raise ValueError(f"write a host's name or IP address alone, without scheme and port, not {text!r}")
+    if Form.PATTERN in marks:
+        try:
+            re.compile(text)
+        except re.error as error:
+            raise ValueError(f"not a regular expression: {error}") from error
+
+
+def check_file(setting: Setting) -> None:
+    """Load a file as its component will; raise OSError or ValueError if that fails. A key goes with its certificate."""
+    if (file := setting.file) is None:
+        return
+    if re.match(r"\w\w+:/", str(file)):
+        raise ValueError("this is an address; write it into a file, and name that file")
+    model = setting.model
+    match next(mark for mark in setting.marks if isinstance(mark, File)):
+        case File.TOKEN:
+            read_token(file)
+        case File.URL if not isinstance(model, Destination) or model.traits.is_http:
+            if not _is_url(read_token(file)):
+                raise ValueError(
+                    f"{file} holds no http:// or https:// address; write the address alone, without quotes"
+                )
+        case File.SECRET | File.URL:
+            read_secret(file)
+        case File.CA:
+            load_ca_file(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), file, setting.name)
+        case File.CERTIFICATE:
+            _load_with_key(setting, file)
+        case File.LOGO:
+            read_logo(file)
+
+
+def _load_with_key(setting: Setting, certificate: Path) -> None:
+    (key_name,) = fields_with(type(setting.model), File.KEY)
+    key = getattr(setting.model, key_name) or certificate
+    load_certificate(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), certificate, key, key_name.removesuffix("key_file"))
+
+
+def _is_url(text: str) -> bool:
+    try:
+        parts = urlsplit(text)
+        port = parts.port
+    except ValueError:
+        return False
+    return parts.scheme in ("http", "https") and bool(re.fullmatch(r"[^\s,;]+", parts.hostname or "")) and port != 0

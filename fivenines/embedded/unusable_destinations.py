@@ -1,0 +1,38 @@
+"""Warn at the start of ``up`` about destinations that cannot be used, and keep a ticket open until they can (shell).
+
+The monitor starts all the same: one team's missing file must not cost the other teams their pages.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator
+
+from fivenines.embedded.config_files import destination_problems
+from fivenines.embedded.reloading import Reloader
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.troubles import TroubleKind
+
+COMPONENT = "destinations"
+RECHECK_SECONDS = 10.0
+
+
+@contextlib.asynccontextmanager
+async def announcing_unusable_destinations(reloader: Reloader) -> AsyncIterator[None]:
+    """Check the destinations now and, during the block, for as long as one of them cannot be used."""
+    problems = destination_problems(reloader.config)
+    for problem in problems:
+        reloader.announce(f"warning: a destination cannot be used: {problem}", failed=False)
+    task = asyncio.create_task(_report_until_repaired(reloader, problems), name=COMPONENT)
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
+
+
+async def _report_until_repaired(reloader: Reloader, problems: list[str]) -> None:
+    while problems:
+        TROUBLES.report(TroubleKind.DESTINATION_UNUSABLE, COMPONENT, ". ".join(problems))
+        await asyncio.sleep(RECHECK_SECONDS)
+        problems = await asyncio.to_thread(destination_problems, reloader.config)
+    TROUBLES.clear(TroubleKind.DESTINATION_UNUSABLE, COMPONENT)

@@ -1,0 +1,118 @@
+"""Look up what a model allows at each position of a file that has been parsed, but not yet validated (pure)."""
+
+from collections.abc import Iterable, Iterator
+from functools import cache, cached_property, reduce
+from typing import Any, NamedTuple
+
+from pydantic import TypeAdapter
+
+from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.model.settings import MARKS_KEY, File, Holds, Mark, MarkedSchema
+
+Schema = dict[str, Any]
+_PER_SECOND = {"ms": 1000, "seconds": 1, "days": 1 / 86_400}
+
+
+class _Choice(NamedTuple):
+    """One alternative of a schema, with the nearest mark of each class on the way to it."""
+
+    schema: Schema
+    marks: dict[type[Mark], Mark]
+
+    @property
+    def is_scalar(self) -> bool:
+        return self.schema.get("type") not in ("array", "object", "null")
+
+    @property
+    def takes_any_key(self) -> bool:
+        return "type" not in self.schema or self.schema.get("additionalProperties") is True
+
+
+class SchemaShape:
+    """The types, keys and marks that a schema allows at one position in a file, across all its alternatives.
+
+    ``setting`` is the nearest enclosing key that the schema names. For a duration, ``per_second`` is the number of the
+    setting's units in a second (1000 for ``_ms``); otherwise it is None. If only certain texts are allowed, ``words``
+    has them by their lower case.
+    """
+
+    def __init__(self, choices: Iterable[_Choice] = (), definitions: Schema | None = None, setting: str = "") -> None:
+        self.setting, self._definitions = setting, definitions or {}
+        self._choices = [flat for choice in choices for flat in self._flatten(choice)]
+        self._children: dict[str | None, SchemaShape] = {}
+        schemas = [choice.schema for choice in self._choices]
+        self.types = {schema.get("type") for schema in schemas} - {"null"}
+        self.keys = frozenset(key for schema in schemas for key in schema.get("properties", ()))
+        self.per_second = units_per_second(setting) if "number" in self.types else None
+        self.is_ratio = any(map(is_ratio, schemas))
+        texts = [schema for schema in schemas if schema.get("type") == "string"]
+        words = [word for schema in texts for word in schema.get("enum", [schema.get("const")])]
+        self.words: dict[str, str] = {word.lower(): word for word in words} if all(words) else {}
+
+    def _flatten(self, choice: _Choice) -> Iterator[_Choice]:
+        schema = choice.schema
+        marks = choice.marks | {type(mark): mark for mark in schema.get(MARKS_KEY, ())}
+        if "$ref" in schema:
+            yield from self._flatten(_Choice(self._definitions[schema["$ref"].rpartition("/")[2]], marks))
+        elif alternatives := schema.get("anyOf") or schema.get("oneOf"):
+            for alternative in alternatives:
+                yield from self._flatten(_Choice(alternative, marks))
+        elif schema.get("type") != "null":
+            yield _Choice(schema, marks)
+
+    @cached_property
+    def marks(self) -> frozenset[Mark]:
+        """The marks of a single value that is written here."""
+        choices = [choice for choice in self._choices if choice.is_scalar] or self._choices
+        return frozenset(mark for choice in choices for mark in choice.marks.values())
+
+    @property
+    def is_public(self) -> bool:
+        """True for a setting that people need to see, and for a path, a number or a flag."""
+        is_path = any(isinstance(mark, File) and mark is not File.MENTIONED for mark in self.marks)
+        is_number = bool(self.types) and self.types <= {"number", "integer", "boolean"}
+        return Holds.PUBLIC in self.marks or is_path or is_number
+
+    def child(self, key: str | int) -> "SchemaShape":
+        """Return the shape of a key's value, or of a list's entries."""
+        name = str(key) if key in self.keys else "" if isinstance(key, str) else None
+        if name not in self._children:
+            self._children[name] = SchemaShape(self._choices_below(name), self._definitions, name or self.setting)
+        return self._children[name]
+
+    def _choices_below(self, name: str | None) -> list[_Choice]:
+        """Return the alternatives for a key ("" for any other) or a list entry. Without a schema, they keep the marks."""
+        other = "items" if name is None else "additionalProperties"
+        described = [
+            _Choice(below, marks)
+            for schema, marks in self._choices
+            if isinstance(below := schema.get("properties", {}).get(name) if name else schema.get(other), dict)
+        ]
+        parents = [choice for choice in self._choices if choice.takes_any_key] or self._choices
+        return described or [_Choice({}, choice.marks) for choice in parents]
+
+    def at(self, path: KeyPath) -> "SchemaShape":
+        """Return the shape at the end of a path of keys."""
+        return reduce(SchemaShape.child, path, self)
+
+    def keys_of(self, kinds: Iterable[object]) -> frozenset[str]:
+        """Return the allowed keys, leaving out alternatives whose ``kind`` is not in ``kinds``."""
+        tables = (choice.schema.get("properties", {}) for choice in self._choices)
+        return frozenset(key for keys in tables if keys.get("kind", {}).get("const") in (None, *kinds) for key in keys)
+
+
+@cache
+def shape_of(model: Any) -> SchemaShape:
+    """Return the shape of a file that holds ``model``."""
+    schema = TypeAdapter(model).json_schema(schema_generator=MarkedSchema)
+    return SchemaShape([_Choice(schema, {})], schema.get("$defs"))
+
+
+def units_per_second(setting: str) -> float | None:
+    """Return how many of the units in a setting's name make a second, or None if it names no unit of time."""
+    return _PER_SECOND.get(setting.rpartition("_")[2])
+
+
+def is_ratio(schema: Schema) -> bool:
+    """Return True for a number whose maximum is 1."""
+    return schema.get("type") == "number" and schema.get("maximum", schema.get("exclusiveMaximum")) == 1
