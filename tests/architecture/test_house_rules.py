@@ -26,7 +26,7 @@ MAY_IMPORT = {
     "fivenines_core": set[str](),
 }
 IO_MODULES = {
-    "aiohttp", "asyncio", "httptools", "http", "logging", "multiprocessing", "os", "random", "secrets", "selectors", "shutil",
+    "aiohttp", "asyncio", "httptools", "http.client", "http.server", "logging", "multiprocessing", "os", "random", "secrets", "selectors", "shutil",
     "signal", "socket", "sqlite3", "ssl", "subprocess", "sys", "tempfile", "threading", "urllib.request", "uvloop",
 }  # fmt: skip
 CLOCKS = {"time", "monotonic", "perf_counter", "time_ns", "monotonic_ns", "now", "utcnow", "today"}
