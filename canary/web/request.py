@@ -39,7 +39,7 @@ def _validate_follow(value: Any) -> Any:
 
 
 def _normalize_method(text: str) -> str:
-    if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_.-]{0,63}", text):
+    if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_-]{0,63}", text):
         raise ValueError(f"write one method such as GET, POST or PROPFIND, not {text!r}")
     return text.upper()
 

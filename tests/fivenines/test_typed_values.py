@@ -39,6 +39,7 @@ def service(settings: str) -> Config:
         ("url: 'tcp://$SHOP:80'", "host name has no"),
         ("notify: {webhook: http://$HOOK/}", "host name has no"),
         ("url: 'https://me:12/ss@shop.test/'", "no user name"),
+        ("method: post.", "one method"),
         ("method: GET /", "one method"),
         ("enabled: false", "to pause"),
         ("status: 100", "never match"),
