@@ -60,7 +60,7 @@ def with_possible_answers(line: str) -> str:
     """Give a real record to the two recorded DNS samples that could never match, which is refused."""
     answers = "expect_answers: [192.0.2.1]"
     line = line.replace("expect_answers: [text]", answers)
-    return line.replace("query: shop.example, only: true", f"query: shop.example, only: true, {answers}")
+    return line.replace(", only: true", f", only: true, {answers}") if "dns" in line else line
 
 
 @cache
