@@ -147,6 +147,7 @@ def _restore(
 def _missing_here(config: Config) -> Iterator[str]:
     """Yield what the restored configuration needs and this machine lacks. No check is run, and nothing is sent."""
     yield from (f"a destination cannot be used: {problem}" for problem in destination_problems(config))
+    yield from config.origin.unset
     if names := sorted(config.origin.variables.keys() - os.environ.keys()):
         yield f"set these variables before you start fivenines: {', '.join(names)}"
 
