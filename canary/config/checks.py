@@ -15,6 +15,10 @@ from fivenines_core.model.settings import Holds, Inherited, NeededBy, Public
 
 
 def _validate_pattern(text: str) -> str:
+    if "\b" in text:
+        raise ValueError(
+            r"in double quotes, YAML reads \b as a backspace; write single quotes, or \x08 for a backspace"
+        )
     try:
         re.compile(text)
     except re.error as error:

@@ -178,14 +178,16 @@ def _can_hold(group: list[Condition]) -> bool:
     )
 
 
-def _refuse_typographic_quotes(text: str) -> None:
+def _refuse_stray_characters(text: str) -> None:
+    if re.search("[\b\u00ad\u200b\u2060\ufeff]", text):
+        raise ValueError(f"an invisible character in {text!a}; type it again, and in single quotes if it has \\b")
     if text.startswith(TYPOGRAPHIC_QUOTES) or text.endswith(TYPOGRAPHIC_QUOTES):
         raise ValueError(f'typographic quotes in {text}; write straight ones: "…"')
 
 
 def _parse_pattern(text: str) -> str:
     """Return a regular expression. Quotes around it are dropped, and its backslashes stay as they are."""
-    _refuse_typographic_quotes(text)
+    _refuse_stray_characters(text)
     is_quoted = len(text) > 1 and text[0] == text[-1] and text[0] in "\"'"
     if not is_quoted and re.search(r"\s", text):
         raise ValueError(f"put a pattern with spaces in quotes: '{text}'")
@@ -198,7 +200,7 @@ def _parse_pattern(text: str) -> str:
 
 
 def _parse_value(text: str) -> object:
-    _refuse_typographic_quotes(text)
+    _refuse_stray_characters(text)
     if text.startswith(("$.", "$[")):
         parse_path(text)
         return _OtherPath(text)
@@ -216,6 +218,8 @@ def _parse_value(text: str) -> object:
         raise ValueError(f"write true, false or null as JSON does, or '{text}' in quotes for the text")
     if re.search(r"""[\s"'\[\]()]|^[=<>]""", PLACEHOLDER.sub("x", text)):
         raise ValueError(f"write a number, true, false, null, one word, a text in quotes or a list, not {text}")
+    if text.endswith(";"):
+        raise ValueError(f"a condition has no semicolon; remove it, or for that text write quotes: '{text}'")
     if re.search("[,|]", text):
         raise ValueError(f"for several values write in [a, b] or not in [a, b], and for one text quotes: '{text}'")
     return text

@@ -58,7 +58,11 @@ def doubts(tree: Node, shape: SchemaShape, cfa: CfaConfig) -> Iterator[str]:
 
 def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
     text, setting = leaf.text(), next(key for key in reversed(path) if isinstance(key, str))
-    if setting in ("expect", "expect_body", "lacks") and leaf.plain and text.startswith(TYPOGRAPHIC_QUOTES):
+    has_wrong_quotes = (leaf.plain and text.startswith(TYPOGRAPHIC_QUOTES)) or re.search(r"[“„]\w+[”“]\s*:", text)
+    pattern = text.partition(" matches ")[2] if setting == "require" else text
+    if setting in ("require", "lacks_pattern") and re.fullmatch(r"/[^/]+/[gimsu]*", pattern):
+        return "the slashes are part of this pattern; remove them, or write [/] if the text has them"
+    if setting in ("expect", "expect_body", "lacks") and has_wrong_quotes:
         return 'the typographic quotes are part of this text; write straight ones: "…"'
     if setting == "time_zone" and re.fullmatch(r"(?i)etc/gmt[-+][1-9]\d?", text):
         return "in such a name, + means behind UTC and - ahead of it; write a city, such as Europe/Berlin"

@@ -342,3 +342,18 @@ def test_the_canary_s_side_imports_nothing_of_the_centre():
     code = "import sys, canary.joining.settings; print(*{name.partition('.')[0] for name in sys.modules})"
     modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert {"fivenines", "cfa", "collector", "cluster", "numpy"}.isdisjoint(modules)
+
+
+def test_with_allowed_secrets_a_centre_can_name_no_others(tmp_path):
+    (tmp_path / "token").write_text("t0ken")
+    config = centre(
+        f"""services:
+  shop: {{name: shop, url: 'https://a.example/', token: '${{SHOP_KEY}}'}}
+  other: {{name: other, url: 'https://a.example/', token: '${{OTHER:-}}x'}}
+  file: {{name: file, steps: [{{get: 'https://a.example/', header_files: {{X-A: {tmp_path}/token}}}}]}}
+  aws: {{dynamodb: 'http://store.example:8000'}}"""
+    )
+    environ = {"SHOP_KEY": "k3y", "OTHER": "0ther"}
+    assert reasons(applied(config, environ)) == {}
+    refused = reasons(applied(config, environ, secrets=("SHOP_*",)))
+    assert refused == dict.fromkeys(("other", "file", "aws"), "not_allowed")

@@ -31,6 +31,9 @@ def service(settings: str) -> Config:
         ("require: status != “down”", "typographic"),
         ("require: 'status not in [ok, „down“]'", "typographic"),
         ("require: status not matches «down»", "typographic"),
+        ("require: status != down;", "semicolon"),
+        ("require: status != down\u200b", "invisible"),
+        (r'lacks_pattern: "\bdown\b"', "backspace"),
         ("json: {item:canary}", "no value"),
         ("form: {password: ab,cd}", "form: a key has no value"),
         ("expect: {a: {b: 1,5}}", "no value"),
@@ -69,6 +72,8 @@ def test_refused(settings, cause):
         ("expect: 200 OK", "status: [200]"),
         ("expect: ['HTTP/1.1 404 Not Found']", "status: [404]"),
         ("lacks: «error»", "typographic"),
+        ("lacks: '“status”:“down”'", "typographic"),
+        ("require: status not matches /down/", "slashes"),
         ("json: item:canary", "one text"),
         ("notify: ", "nobody"),
         ("url: 'https://j.doe:12/s/s@shop.test/'", "login"),
@@ -160,3 +165,13 @@ def test_quote_marks_around_an_address_are_named():
 def test_a_check_cannot_both_follow_and_expect_a_redirect():
     with pytest.raises(ConfigError, match="never match"):
         parse("services: {shop: [{url: http://shop.test/, status: 301, follow: on}]}", "a.yaml")
+
+
+@pytest.mark.parametrize(("login", "sender"), [("me@corp.test", "me@corp.test"), ("apikey", "fivenines@a.test")])
+def test_a_login_that_is_an_address_sends_as_itself(login, sender):
+    config = service(f"notify: {{mail: {{to: ops@a.test, server: mail.test, username: {login}, password_file: f}}}}")
+    assert config.cfa.destinations[0].smtp.sender == sender
+
+
+def test_a_password_is_no_path():
+    assert service("username: me, password: ~/a").canary.checks[0].password == "~/a"

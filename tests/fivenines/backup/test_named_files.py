@@ -8,6 +8,7 @@ from functools import cache
 
 import pytest
 
+from cfa.config import BUILTIN_BURN_RATES
 from fivenines.backup.snapshot import MAX_NAMED_FILE_MB
 from fivenines.config import Config
 from fivenines_core.model.settings import MARKS_KEY, File, Holds, MarkedSchema
@@ -16,7 +17,15 @@ SECRET = "hush" * 8
 HOST, URL = "127.0.0.1", "https://127.0.0.1:9/"
 MARKS = {*File, Holds.SECRET, Holds.SECRET_URL} - {File.NONE}
 LOGINS = ("token_file", "password_file", "token", "password")
-NOT_FILLED = {("CfaConfig", "burn_rate_rules"), ("Objectives", "openslo")}
+OPENSLO = """apiVersion: openslo/v1
+kind: SLO
+metadata: {name: orders}
+spec:
+  service: orders
+  budgetingMethod: Occurrences
+  timeWindow: [{duration: 30d, isRolling: true}]
+  objectives: [{target: 0.999}]
+"""
 
 
 def marks(schema):
@@ -55,7 +64,7 @@ class Filler:
         rivals = rivals or [key for key in LOGINS if key in keys]
         for key, mark in keys.items():
             is_chosen = key not in rivals or key == rivals[self.variant % len(rivals)]
-            if is_chosen and key not in values and (model, key) not in NOT_FILLED:
+            if is_chosen and key not in values:
                 value = "${VALUE}" if mark is Holds.SECRET else self.file(self.contents.get(mark))
                 values[key] = {"X-Key": value} if key.endswith("_files") else value
         self.filled |= {(model, key) for key in values}
@@ -92,11 +101,12 @@ def shorthand(fill):
         "services": {
             "shop": fill("Service", only=("ca_file", "proxy_password_file"), url=URL, proxy=proxy, counters=counters),
             "table": fill("Service", only=("secret_access_key_file",), dynamodb=URL, access_key_id="me"),
-            "job": {"heartbeat": fill("JobHeartbeat", every="1h")},
+            "job": {"heartbeat": fill("JobHeartbeat", every="1h"), "notify": {"pagerduty": fill.file()}},
             "db": f"postgres://me@{HOST}:9/db?sslmode=verify-full&sslrootcert={fill.file(fill.contents[File.CA])}",
             "script": {"checks": [{"run": "./" + fill.file("#!/bin/sh")}]},
             "code": {"checks": [{"python": fill.file("async def probe(context): pass", ".py") + ":probe"}]},
         },
+        "report": {"to": {"mail": fill("SmtpConfig", to="boss@example.org", username="me", security="tls")}},
         "teams": {"db": {"notify": {"slack": fill.file(URL + SECRET)}}},
         "notify": [
             fill("Notice", only=("slack",), slack=fill.file(URL + SECRET)),
@@ -123,6 +133,9 @@ def sections(fill):
         "cfa": fill(
             "CfaConfig",
             collector_tls=fill("cfa__config__CollectorTlsConfig"),
+            burn_rate_rules=fill.file(BUILTIN_BURN_RATES.read_text()),
+            objectives=fill("Objectives", openslo=[fill.file(OPENSLO)]),
+            destinations=[fill("Destination", only=("url_file", "ca_file"), kind="slack")],
             heartbeat=fill("Heartbeat", **user),
             pair=fill("Pair", name="a", peer=URL),
             mitigation={
@@ -165,7 +178,7 @@ def test_every_marked_setting_is_filled():
         shorthand(fill)
         sections(fill)
         filled |= fill.filled
-    assert positions().keys() - filled == NOT_FILLED
+    assert positions().keys() - filled == set()
 
 
 @pytest.mark.slow
