@@ -16,9 +16,9 @@ from time import monotonic
 
 import uvloop
 
-from canary import process
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
+from canary.running import process
 from canary.schedule.schedule import Schedule, Step
 from fivenines.embedded.runtime import tune_gc
 

@@ -16,7 +16,7 @@ from typing import cast
 
 import httptools
 
-from canary.client.signature import CONTENT_TYPE, Signer
+from canary.dynamodb.signature import CONTENT_TYPE, Signer
 
 ACCESS_KEY, SECRET, REGION = "benchmark", "benchmark-secret", "us-east-1"
 PATIENCE_SECONDS = 15.0

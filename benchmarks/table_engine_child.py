@@ -18,8 +18,8 @@ from cfa.detectors.counters.incidents import TableIncidents
 from cfa.detectors.counters.policy import SEGMENTS, TICK_SECONDS
 from cfa.statistics.objective import Objective
 from collector.bulk.admission import AdmissionLimits
+from collector.bulk.queries import encode_series_page
 from collector.bulk.store import CounterStore
-from collector.queries.counters import encode_series_page
 from fivenines_core.wire.column_batch import Counts, Increments, decode, decode_told, encode, encode_names, sections_of
 
 NAMES_AT_ONCE = 50_000

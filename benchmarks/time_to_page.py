@@ -22,10 +22,10 @@ from cfa.delivery.time_to_page import summary
 from cluster.faults.fault import Fault
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
-from fivenines.drills.watch import wait_until_steady
-from fivenines.embedded.fault_control import FaultControl
-from fivenines.embedded.stack import running_stack
-from fivenines.embedded.zone_states import ZoneAdminClient, admin_headers
+from fivenines.practice.demo.fault_control import FaultControl
+from fivenines.practice.demo.stack import running_stack
+from fivenines.practice.demo.zone_states import ZoneAdminClient, admin_headers
+from fivenines.practice.drills.watch import wait_until_steady
 
 RUNS = int(os.environ.get("BENCH_RUNS", "20"))
 PATIENCE_SECONDS = 30.0

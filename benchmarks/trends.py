@@ -24,8 +24,8 @@ import numpy as np
 from benchmarks.figures import Result
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.engine import snapshots
-from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.incidents.incident import Incident
+from cfa.state.database import Commit, Snapshot, StateStore
 from collector import process
 from collector.history import bookkeeping, layout
 from collector.history.arrow import DimensionCodes

@@ -22,6 +22,8 @@ from cfa.api.metrics import CfaMetrics
 from cfa.api.reports import ReportsApi
 from cfa.api.routes import Api, build_access
 from cfa.api.tables import TablesApi
+from cfa.bulk.runner import CounterPipeline
+from cfa.bulk.source import CountersSource
 from cfa.config import CfaConfig
 from cfa.config.destinations import destinations_by_name
 from cfa.delivery.build import build_destinations, build_pacers
@@ -36,16 +38,11 @@ from cfa.delivery.routes import Routes
 from cfa.deployments.mitigation import hooks
 from cfa.deployments.mitigation.mitigator import CallHook, Journal, Mitigator
 from cfa.engine.background import BackgroundTasks, Work
-from cfa.engine.counters.runner import CounterPipeline
-from cfa.engine.counters.source import CountersSource
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.faults import FaultReporter
 from cfa.engine.rebuild import StatisticsRebuilder
 from cfa.engine.retention import delete_expired_periodically
-from cfa.engine.standby import PairMember
-from cfa.engine.state.database import StateStore
-from cfa.engine.state.renamed_rows import rename_stored_services
 from cfa.engine.troubles import TroubleMonitor
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.merged_feed import MergedFeed
@@ -55,6 +52,9 @@ from cfa.incidents.notification import LOG
 from cfa.people.links import LinkSigner
 from cfa.reports.weekly import ScheduledReports
 from cfa.services.live import LiveUptime
+from cfa.standby.pair import PairMember
+from cfa.state.database import StateStore
+from cfa.state.renamed_rows import rename_stored_services
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
 from fivenines_core.io.disk_watch import watch_disk

@@ -13,10 +13,9 @@ import aiohttp
 from prometheus_client import CollectorRegistry
 
 from collector.api.confirmations import ConfirmationApi
-from collector.api.counters import CountersApi
 from collector.api.http import listening, load_access
-from collector.api.jetstream import JetStreamIntake
 from collector.api.routes import CollectorApi
+from collector.bulk.routes import CountersApi
 from collector.config import CollectorConfig
 from collector.customers.receivers import CustomerReceivers
 from collector.export.metrics import RemoteWriteMetrics
@@ -24,6 +23,7 @@ from collector.export.page import TotalsCollector
 from collector.export.sender import RemoteWriteSender
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Submission
+from collector.jetstream.intake import JetStreamIntake
 from collector.ledger.housekeeping import Housekeeper
 from collector.ledger.ledger import Ledger
 from collector.ledger.upkeep import FileUpkeep

@@ -1,6 +1,6 @@
 """One canary host in virtual time, with the real schedule, retries and counts (pure).
 
-It mirrors :mod:`canary.check_worker` and :mod:`canary.reporting.reporter`: a failure is reported at once, and successes go
+It mirrors :mod:`canary.running.check_worker` and :mod:`canary.reporting.reporter`: a failure is reported at once, and successes go
 with the health report of every second.
 """
 

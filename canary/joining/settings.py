@@ -16,9 +16,9 @@ from canary.client.tls import tls_context
 from canary.config import CanaryConfig, EndpointConfig, PathHop
 from canary.config.share import SETTING_GROUPS, Share
 from canary.config.tables import tables
+from canary.dynamodb.store import renewed_secret, signer_of
 from canary.joining.parts import PartReader, Unusable, too_old
 from canary.joining.permissions import Permissions
-from canary.kinds.dynamodb.store import renewed_secret, signer_of
 from canary.kinds.kind import Kind
 from canary.kinds.registry import CanarySection
 from fivenines_core.model.inventory import Inventory, MonitoredService

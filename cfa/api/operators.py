@@ -15,7 +15,6 @@ from aiohttp import web
 
 from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Severity
@@ -23,6 +22,7 @@ from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute, MuteKind, exact_services
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
+from cfa.state.database import StateStore
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.time_zones import canonical_time_zone
 

@@ -30,13 +30,13 @@ from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.status_page import StatusPageApi
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.engine.views import filter_by_kind
 from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
 from cfa.people.routes import OWN_PROOF_PATHS, PeopleApi
 from cfa.services.live import LiveUptime
 from cfa.services.metrics import service_metrics
+from cfa.state.database import StateStore
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets

@@ -13,7 +13,6 @@ from aiohttp import web
 from cfa.api.parameters import parse_choice, parse_page, parse_time, team_services
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.search import matches_search
 from cfa.messages.view import incident_view
@@ -24,6 +23,7 @@ from cfa.services.detail import service_detail
 from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
 from cfa.services.states import STATES
+from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25

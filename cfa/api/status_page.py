@@ -10,9 +10,9 @@ from cfa.api.public.summary import SummaryBuilder, may_be_listed
 from cfa.api.service_routes import ServicesApi
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.incidents.actions import ANNOTATIONS
 from cfa.incidents.incident import Incident
+from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.service_points import MAX_SERVICES
 

@@ -14,9 +14,9 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from cfa.delivery.planning import Planner
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification
+from cfa.state.database import Commit, StateStore
 
 logger = logging.getLogger("cfa.incidents")
 

@@ -18,9 +18,9 @@ from cfa.delivery.outbox import Outbox
 from cfa.delivery.pacing import MAX_BACKOFF_SECONDS, MAX_POLL_SECONDS
 from cfa.delivery.time_to_page import summary
 from cfa.detectors.rules.failing_destinations import backlog_of, broken_destinations, evaluate, resolved_by_hand
-from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, LOG, DeliveryBacklog, Notification, PendingNotification
+from cfa.state.database import StateStore
 
 logger = logging.getLogger("cfa.delivery.dispatch")
 

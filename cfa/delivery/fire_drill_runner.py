@@ -24,8 +24,8 @@ from cfa.delivery.fire_drill import (
     update_late_tickets,
     view,
 )
-from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import Incident
+from cfa.state.database import StateStore
 from cfa.statistics.metric_families import gauge
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 

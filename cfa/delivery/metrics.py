@@ -17,7 +17,7 @@ class DeliveryMetrics(Collector):
     """Prometheus collector of the delivery metrics.
 
     ``alone`` is true if the engine has no standby. It is then always active, and ``cfa_active`` is exported here. In an
-    active/standby pair, :class:`cfa.engine.standby.PairMember` exports that metric instead.
+    active/standby pair, :class:`cfa.standby.pair.PairMember` exports that metric instead.
     """
 
     def __init__(

@@ -24,8 +24,8 @@ from cfa.delivery.destinations.port import (
 )
 from cfa.delivery.pacing import MAX_POLL_SECONDS, Batch, Pacer, retry_at
 from cfa.delivery.time_to_page import TimeToPage
-from cfa.engine.state.database import StateStore
 from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification, PendingNotification
+from cfa.state.database import StateStore
 
 logger = logging.getLogger("cfa.delivery.outbox")
 

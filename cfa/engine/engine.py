@@ -7,7 +7,7 @@ notification to be delivered. Entries that cause no event are committed only wit
 After kill -9 the engine restores the newest snapshot and reads the feed again from that cursor. The evaluator is
 deterministic, so it finds the same incidents. Their events are already stored, and are dropped until it has caught up.
 
-The counter pipeline (:mod:`cfa.engine.counters`) is an optional second loop that evaluates per-table request counters.
+The counter pipeline (:mod:`cfa.bulk`) is an optional second loop that evaluates per-table request counters.
 It has its own incidents, but shares the database and the journal of operator actions with this loop.
 """
 
@@ -27,13 +27,12 @@ from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.checks.record import MEMORY_SECONDS
-from cfa.detectors.rules.job_state import JobState
+from cfa.detectors.jobs.state import JobState
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue, ActionResult
 from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, differences, responding_cells
 from cfa.engine.snapshot_schedule import SnapshotSchedule
-from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
 from cfa.incidents.actions import (
@@ -45,6 +44,7 @@ from cfa.incidents.actions import (
     validate_incident_action,
 )
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
+from cfa.state.database import Commit, Snapshot, StateStore
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.series import FeedEntry

@@ -36,9 +36,9 @@ from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
 from cfa.detectors.rules.archive import StalledArchiveDetector
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector
+from cfa.detectors.servers.server_view import REMEMBERED_SECONDS
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.scan import Explanation, ScopeScan
-from cfa.detectors.store.server_view import REMEMBERED_SECONDS
 from cfa.engine import snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.views import availability_view, targets_view

@@ -20,15 +20,14 @@ from cfa.detectors.checks.needed import as_needed
 from cfa.detectors.counters.request_failures import RequestFailureDetector
 from cfa.detectors.counters.slow import SlowResponseDetector
 from cfa.detectors.fleet.detector import FleetDetector
+from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.rules.archive import StalledArchiveDetector
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
-from cfa.detectors.rules.jobs import JobDetector
 from cfa.detectors.rules.refused_canaries import RejectedCanariesDetector
 from cfa.detectors.rules.stale_replicas import StaleReplicaDetector
+from cfa.detectors.servers.request_outcomes import RequestOutcomes
+from cfa.detectors.servers.server_view import ServersView
 from cfa.detectors.store.detector import CanaryDetector
-from cfa.detectors.store.observers import ObserverTrust
-from cfa.detectors.store.request_outcomes import RequestOutcomes
-from cfa.detectors.store.server_view import ServersView
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity
 from cfa.incidents.open_incidents import OpenIncidents
@@ -37,6 +36,7 @@ from cfa.incidents.triage import Evidence, Triage
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
+from cfa.statistics.observers import ObserverTrust
 from fivenines_core.model.subject import service_of
 
 

@@ -8,7 +8,7 @@ incidents, and the stored states have the pings that came later.
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 
-from cfa.detectors.rules.job_state import JobState
+from cfa.detectors.jobs.state import JobState
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping

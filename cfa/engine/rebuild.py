@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable, Sequence
 
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
+from cfa.state.database import StateStore
 from cfa.statistics.ledger_counts import KIND, LedgerCounts
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable
 
-from cfa.engine.state.database import StateStore
+from cfa.state.database import StateStore
 
 PERIOD_SECONDS = 3600.0
 

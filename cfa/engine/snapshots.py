@@ -17,11 +17,11 @@ from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.candidates import CandidateScope
-from cfa.detectors.store.observers import UntrustedHost
 from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.renamed_snapshot import rename_services
 from cfa.statistics.cube import AttemptPath
+from cfa.statistics.observers import UntrustedHost
 from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.model.placement import Placement
 from fivenines_core.model.subject import service_of

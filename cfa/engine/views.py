@@ -8,7 +8,7 @@ from itertools import groupby, islice
 from typing import Any
 
 from cfa.config.policy import KINDS, WINDOWS
-from cfa.detectors.store.server_view import ServersView
+from cfa.detectors.servers.server_view import ServersView
 from cfa.statistics.cube import SIDES, scope_of
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, jeffreys_interval, verdict

@@ -11,14 +11,14 @@ import msgspec
 from aiohttp import web
 
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
-from cfa.engine.state.people_rows import LINK_SECONDS
 from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS, OperatorAction
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from cfa.people.links import LinkSigner, covered_alerts
+from cfa.state.database import StateStore
+from cfa.state.people_rows import LINK_SECONDS
 from fivenines_core.io.access import READ_METHODS, AccessPolicy
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, Role, SignIn, User

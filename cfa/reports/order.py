@@ -5,7 +5,6 @@ from dataclasses import dataclass, field, replace
 
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.engine.state.database import StateStore
 from cfa.reports.audience import Audience
 from cfa.reports.compute import compute_report, incidents_needed_from
 from cfa.reports.incidents import ReportedIncident
@@ -14,6 +13,7 @@ from cfa.reports.period import Period
 from cfa.reports.stored_incidents import load_incidents
 from cfa.services.book import UptimeRecord
 from cfa.services.ledgers import LedgerSource
+from cfa.state.database import StateStore
 from fivenines_core.wire.totals import Totals
 
 ReadRecord = Callable[[float], Awaitable[UptimeRecord]]

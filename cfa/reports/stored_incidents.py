@@ -7,10 +7,10 @@ from pathlib import Path
 
 import msgspec
 
-from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import Incident
 from cfa.reports.incidents import ReportedIncident
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.state.database import StateStore
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.inventory import Inventory
 

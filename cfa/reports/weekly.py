@@ -11,13 +11,13 @@ from collections.abc import Awaitable, Callable
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, ReportConfig
-from cfa.engine.state.database import StateStore
 from cfa.reports.edition import Edition, delete_old_editions, edition_name, read_edition
 from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.order import Order, ReadRecord, with_engine_state
 from cfa.reports.period import Period
 from cfa.reports.receivers import deliver, list_receivers
 from cfa.reports.schedule import BEFORE_FIRST, due_periods, mark_key, next_due_at, period_number, updated_marks
+from cfa.state.database import StateStore
 
 logger = logging.getLogger("cfa.weekly")
 

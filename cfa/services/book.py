@@ -6,7 +6,7 @@ from math import ceil, inf
 import msgspec
 
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
-from cfa.detectors.rules.job_tally import RunTally
+from cfa.detectors.jobs.tally import RunTally
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.snapshot_schedule import REST_SECONDS
 from cfa.incidents.silence import matches

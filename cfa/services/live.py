@@ -11,7 +11,6 @@ import msgspec
 
 from cfa.detectors.checks.record import MEMORY_SECONDS
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
@@ -20,6 +19,7 @@ from cfa.services.estimate import LedgerShares
 from cfa.services.ledgers import CombinedLedgers
 from cfa.services.planned import excluded_windows
 from cfa.services.reading import read_shares
+from cfa.state.database import StateStore
 from cfa.statistics.spans import Span, clip, subtract, union
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import LedgerExclusion

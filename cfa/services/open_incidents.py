@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
+from cfa.detectors.jobs.state import Job
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
-from cfa.detectors.rules.job_state import Job
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.services.catalogue import ServiceCatalogue

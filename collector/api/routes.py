@@ -19,12 +19,12 @@ from prometheus_client.registry import Collector
 from collector.api import parameters as query
 from collector.api.backlogs import BacklogQueue
 from collector.api.confirmations import ConfirmationApi
-from collector.api.counters import CountersApi
 from collector.api.http import make_expect_handler, render_metrics
 from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
 from collector.api.ledger import LedgerApi
 from collector.api.parameters import QueryError
+from collector.bulk.routes import CountersApi
 from collector.customers.receivers import CustomerReceivers
 from collector.history.manifest import HistoryUnavailable
 from collector.ingest import batch as ingest

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from collector.audit.counters import audit_counters
-from collector.audit.history import audit_history, audit_index
 from collector.audit.ledger import Senders, audit_file, audit_senders
 from collector.audit.report import Audit
+from collector.bulk.audit import audit_counters
+from collector.history.audit import audit_history, audit_index
 from collector.history.store import HistoryStore
 
 

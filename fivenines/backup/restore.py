@@ -9,7 +9,7 @@ import time
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from cfa.engine.state.database import StateStore
+from cfa.state.database import StateStore
 from collector.gateway.folder import GatewayFolder
 from fivenines.backup.layout import ENGINE_DATABASE, LEDGER_JOURNAL, SET_ASIDE_PREFIX, Layout
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, STATE, BackupError

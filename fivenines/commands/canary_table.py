@@ -6,10 +6,10 @@ from typing import Annotated, Any
 
 import typer
 
-from canary.client.credentials import MissingBotocore
 from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
-from canary.table import TableFailed, TableMaker, policy
+from canary.dynamodb.credentials import MissingBotocore
+from canary.dynamodb.table import TableFailed, TableMaker, policy
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, load_config_or_exit, print_json
 from fivenines.commands.progress import spinner
 from fivenines.commands.times import parse_duration_option

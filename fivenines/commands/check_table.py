@@ -8,10 +8,10 @@ from dataclasses import replace
 
 import msgspec
 
-from canary.client.credentials import MissingBotocore
 from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
-from canary.table import TableFailed, TableMaker
+from canary.dynamodb.credentials import MissingBotocore
+from canary.dynamodb.table import TableFailed, TableMaker
 
 
 class TableCheckResult(msgspec.Struct, frozen=True):

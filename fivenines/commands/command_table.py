@@ -17,54 +17,54 @@ from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 
 SECTIONS = {
     "Start and configure": {
-        "up": "up:up",
-        "watch": "watch:watch",
-        "test": "pipeline:run_tests",
-        "import": "importing:import_checks",
-        "locations": "locations:app",
-        "users": "users:app",
-        "join": "join:join",
-        "config": "config:app",
-        "config reload": "reload:reload",
-        "backup": "backup:backup",
-        "restore": "backup:restore",
+        "up": "commands.up:up",
+        "watch": "commands.watch:watch",
+        "test": "commands.pipeline:run_tests",
+        "import": "commands.importing:import_checks",
+        "locations": "commands.locations:app",
+        "users": "commands.users:app",
+        "join": "commands.join:join",
+        "config": "commands.config:app",
+        "config reload": "commands.reload:reload",
+        "backup": "commands.backup:backup",
+        "restore": "commands.backup:restore",
     },
     "Status and incidents": {
-        "status": "status:status",
-        "incidents": "incidents:incidents",
-        "silence": "silence:silence",
-        "maintenance": "maintenance:maintenance",
-        "notice": "notice:notice",
-        "mitigation": "mitigation:mitigation",
-        "gate": "gate:gate",
+        "status": "commands.status:status",
+        "incidents": "commands.incidents:incidents",
+        "silence": "commands.silence:silence",
+        "maintenance": "commands.maintenance:maintenance",
+        "notice": "commands.notice:notice",
+        "mitigation": "commands.mitigation:mitigation",
+        "gate": "commands.gate:gate",
     },
     "Reports and recorded data": {
-        "report": "report:report",
-        "trends": "trends:trends",
-        "ledger": "ledger:ledger",
-        "backtest": "backtest:backtest",
+        "report": "commands.report:report",
+        "trends": "commands.trends:trends",
+        "ledger": "commands.ledger:ledger",
+        "backtest": "commands.backtest:backtest",
     },
     "Grafana and Prometheus": {
-        "dashboards": "dashboards:app",
-        "rules": "rules:app",
+        "dashboards": "commands.dashboards:app",
+        "rules": "commands.rules:app",
     },
     "Demo, drills and DynamoDB": {
-        "demo": "demo:demo",
-        "drill": "drill:app",
-        "fault": "fault:app",
-        "tables": "tables:tables",
-        "endpoints": "status:endpoints",
+        "demo": "practice.commands.demo:demo",
+        "drill": "practice.commands.drill:app",
+        "fault": "practice.commands.fault:app",
+        "tables": "practice.commands.tables:tables",
+        "endpoints": "commands.status:endpoints",
     },
     "Run one component": {
-        "canary": "components:canary",
-        "canary table": "canary_table:table",
-        "collector": "components:collector",
-        "gateway": "components:gateway",
-        "cfa": "components:cfa",
-        "console": "components:console",
-        "cluster": "components:cluster",
-        "cluster restore": "archive:restore",
-        "cluster archive": "archive:archive",
+        "canary": "commands.components:canary",
+        "canary table": "commands.canary_table:table",
+        "collector": "commands.components:collector",
+        "gateway": "commands.components:gateway",
+        "cfa": "commands.components:cfa",
+        "console": "commands.components:console",
+        "cluster": "commands.components:cluster",
+        "cluster restore": "practice.commands.archive:restore",
+        "cluster archive": "practice.commands.archive:archive",
     },
 }
 """The commands under their headings in ``--help``, each with ``MODULE:NAME`` of its function or its ``Typer`` group.
@@ -72,7 +72,7 @@ SECTIONS = {
 ``GROUP COMMAND`` adds a command from another module to a group.
 """
 COMMANDS = {name: place for section in SECTIONS.values() for name, place in section.items()}
-JOINED_COMMANDS = {"up": "joined_folder:up", "status": "joined_folder:status"}
+JOINED_COMMANDS = {"up": "commands.joined_folder:up", "status": "commands.joined_folder:status"}
 """These replace the commands of the same name in a folder that has joined a centre."""
 
 
@@ -117,7 +117,7 @@ class LazyCommands(Mapping[str, Any]):
 def build_command(name: str, place: str) -> Any:
     """Import the function or group at ``place``, given as ``MODULE:NAME``, and return it as the command ``name``."""
     module, _, attribute = place.partition(":")
-    definition = getattr(import_module(f"fivenines.commands.{module}"), attribute)
+    definition = getattr(import_module(f"fivenines.{module}"), attribute)
     parent = typer.Typer(rich_markup_mode=None, pretty_exceptions_enable=False)
     if isinstance(definition, typer.Typer):
         parent.add_typer(definition, name=name)

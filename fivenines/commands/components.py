@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from canary.client.credentials import MissingBotocore
+from canary.dynamodb.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
 from fivenines.commands.options import (
     ConfigOption,

@@ -8,11 +8,11 @@ from typing import Annotated
 import typer
 
 from canary.config.names import host_and_port
-from canary.joined_process import permissions_of
 from canary.joining.addresses import centre_url
 from canary.joining.centre import Centre
 from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membership, Status
 from canary.joining.gateway_link import Unreachable
+from canary.joining.process import permissions_of
 from fivenines.commands.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
 from fivenines.commands.output import fail
 from fivenines.embedded.runtime import keep_heap_small, run

@@ -11,9 +11,9 @@ import msgspec
 import typer
 from prometheus_client import disable_created_metrics
 
-from canary.joined_process import WRONG_CLOCK_SECONDS, JoinedCanary
 from canary.joining.announcements import count_checks, describe_clock, describe_unusable
 from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
+from canary.joining.process import WRONG_CLOCK_SECONDS, JoinedCanary
 from fivenines.commands.output import FINDING, JsonOption, fail, first_cause, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR

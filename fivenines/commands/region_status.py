@@ -11,7 +11,7 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable,
 from fivenines.commands.overview import render_overview
 from fivenines.config import Config
 from fivenines.config.regions import is_witness
-from fivenines.embedded.zone_states import ZoneAdminClient, admin_headers
+from fivenines.practice.demo.zone_states import ZoneAdminClient, admin_headers
 
 
 def render_regions(configs: Mapping[str, Config], width: int) -> tuple[RenderableType, bool]:

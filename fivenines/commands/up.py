@@ -62,7 +62,7 @@ def up(
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
         if auto_reload:
             fail("fivenines up: --auto-reload does not apply to the demo; add services to fivenines.yaml first.")
-        from fivenines.commands.demo import run_demo  # noqa: PLC0415 - 9 MB that only the demo needs
+        from fivenines.practice.commands.demo import run_demo  # noqa: PLC0415 - 9 MB that only the demo needs
 
         return run_demo(reloader, "up", quiet=quiet)
     greet = partial(_print_welcome, listen=address, auto_reload=auto_reload)

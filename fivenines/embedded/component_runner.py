@@ -5,7 +5,7 @@ from functools import cache
 
 from prometheus_client import Gauge
 
-from canary.live_config import needs_restart
+from canary.running.live_config import needs_restart
 from fivenines.config import Config
 from fivenines.config.changes import RESTART_ONLY_KEYS
 from fivenines.embedded.component_specs import ComponentSpec

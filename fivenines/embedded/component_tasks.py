@@ -5,7 +5,7 @@ import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable
 
-from canary.live_config import LiveConfig
+from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.embedded.component_runner import ComponentRunner
 from fivenines.embedded.component_specs import ComponentSpec

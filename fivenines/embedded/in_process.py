@@ -11,7 +11,7 @@ from pathlib import Path
 
 from prometheus_client import disable_created_metrics
 
-from canary.live_config import LiveConfig
+from canary.running.live_config import LiveConfig
 from fivenines.backup.schedule import BackupSchedule
 from fivenines.config import Config, with_renames
 from fivenines.config.successors import as_saved, keep_names, rename_hints
@@ -35,7 +35,7 @@ from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import ListenAddress, listener_url
 from fivenines_core.wire.troubles import TroubleKind
 
-PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
+PROGRAMS = ("canary.running.process", "cfa.process", "collector.process", "dashboards.console.app")
 
 
 def log_file(state_dir: Path) -> Path:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry, disable_created_metrics
 
-from canary.live_config import LiveConfig
+from canary.running.live_config import LiveConfig
 from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.component_runner import last_reload_gauge
 from fivenines.embedded.config_files import check_problems
@@ -49,7 +49,7 @@ def component_coroutine(
 
             return run_dns(config.cluster, ready)
         case "canary":
-            from canary.process import run as run_canary  # noqa: PLC0415
+            from canary.running.process import run as run_canary  # noqa: PLC0415
 
             return run_canary(live or config.canary, zone_name, ready)
         case "collector":
@@ -67,7 +67,7 @@ def component_coroutine(
             registry.register(PROCESS)
             return run_console(config.console, ready, registry)
         case "traffic":
-            from fivenines.embedded.traffic import run as run_traffic  # noqa: PLC0415
+            from fivenines.practice.demo.traffic import run as run_traffic  # noqa: PLC0415
 
             return run_traffic(config.traffic)
     raise ValueError(f"no part '{kind}'; there is: {', '.join(KINDS)}")

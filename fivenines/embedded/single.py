@@ -4,7 +4,7 @@ import asyncio
 
 from prometheus_client import disable_created_metrics
 
-from canary.live_config import LiveConfig
+from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components

@@ -1,5 +1,5 @@
-"""Deterministic simulation of the bundled store and the monitoring stack, in one process and in virtual time.
+"""Randomised tests of the bundled store in virtual time. They run in a checkout, and are not in the wheel.
 
-A seed determines the whole run, so any failure can be replayed. ``store`` simulates the store, ``checkers`` verifies
-its invariants, and ``stack`` adds the canaries, collector and alarm engine for simulated drills.
+A seed determines the whole run, so any failure can be replayed. ``store`` has the workloads and faults, and ``checkers``
+verifies their results. The simulated store itself is in :mod:`fivenines.practice.simulated_store`.
 """

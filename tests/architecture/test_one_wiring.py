@@ -23,7 +23,7 @@ def test_the_simulation_makes_none_by_itself(name: str) -> None:
     """A part that the simulation wired by hand could differ from the deployed one, and prove nothing of it."""
     made = [
         f"{path.relative_to(ROOT)}:{node.lineno} makes a {name}; take it from {BUILT_BY[name]}"
-        for path in sorted((ROOT / "fivenines" / "simulation").rglob("*.py"))
+        for path in sorted((ROOT / "fivenines" / "practice").glob("simulated_*/*.py"))
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
         if isinstance(node, ast.Call) and name in (getattr(node.func, "id", None), getattr(node.func, "attr", None))
     ]

@@ -16,11 +16,11 @@ from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
-from canary.client.signature import Signer
 from canary.client.tls import tls_context
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
-from canary.kinds.dynamodb import requests
+from canary.dynamodb import requests
+from canary.dynamodb.signature import Signer
 from fivenines_core.wire.observation import Connection, Phase
 from tests.canary.world import ADDRESSES, HOST, FakeDns, FakeStore, certificate, config, dns_server, store_server
 from tests.timing import stopwatch

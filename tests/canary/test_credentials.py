@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from canary.client.credentials import AccessKey, NoCredentials, SdkCredentials
 from canary.config import CanaryConfig
 from canary.config.tables import tables
-from canary.kinds.dynamodb.store import signer_of
+from canary.dynamodb.credentials import AccessKey, NoCredentials, SdkCredentials
+from canary.dynamodb.store import signer_of
 
 
 class Issuer:

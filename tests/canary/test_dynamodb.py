@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from canary.kinds.dynamodb import requests, responses
-from canary.kinds.dynamodb.items import BadItem, ItemValue, as_item
+from canary.dynamodb import requests, responses
+from canary.dynamodb.items import BadItem, ItemValue, as_item
 
 KEY, OTHER = ("pk", "sk/main"), ("pk", "sk/other")
 WHAT = ItemValue(7, "b", 5, 1000)

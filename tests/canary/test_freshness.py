@@ -1,6 +1,6 @@
 """The age of other regions' heartbeats."""
 
-from canary.kinds.dynamodb.freshness import Freshness
+from canary.dynamodb.freshness import Freshness
 
 
 def test_a_steady_lag_is_measured_and_warned_of_until_it_ends() -> None:

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.kinds.dynamodb.history import SETTLE_SECONDS, ReadBaseline, WriteHistory
-from canary.kinds.dynamodb.items import ItemValue
+from canary.dynamodb.history import SETTLE_SECONDS, ReadBaseline, WriteHistory
+from canary.dynamodb.items import ItemValue
 
 KEY = ("k", "s")
 LATE = SETTLE_SECONDS + 1

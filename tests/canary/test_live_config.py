@@ -8,10 +8,10 @@ import pytest
 from aiohttp import web
 from prometheus_client import generate_latest
 
-from canary import process
 from canary.config.transport import SpoolConfig
 from canary.kinds.registry import CanarySection
-from canary.live_config import LiveConfig, needs_restart
+from canary.running import process
+from canary.running.live_config import LiveConfig, needs_restart
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines_core.model.inventory import Inventory
 from tests.canary.web_server import server, short

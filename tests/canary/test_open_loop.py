@@ -5,8 +5,8 @@ from time import monotonic, sleep
 
 import pytest
 
-from canary.open_loop import AHEAD_SECONDS, OpenLoop
 from canary.schedule.burst_limit import BurstLimit
+from canary.schedule.open_loop import AHEAD_SECONDS, OpenLoop
 from canary.schedule.plan import Cell
 from canary.schedule.schedule import Missed, Schedule, Tick
 from fivenines_core.wire.observation import Connection, OperationClass

@@ -8,19 +8,19 @@ from types import SimpleNamespace
 
 import pytest
 
-from canary import check_worker
-from canary.check_worker import CheckWorker
 from canary.client.clock import Clock
-from canary.client.credentials import NoCredentials, SdkCredentials
 from canary.client.faults import Component
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.trace import Trace
+from canary.dynamodb.credentials import NoCredentials, SdkCredentials
 from canary.kinds.registry import CanarySection
 from canary.kinds.tcp import TcpCheck
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
+from canary.running import check_worker
+from canary.running.check_worker import CheckWorker
 from canary.schedule import probe_slots
 from canary.schedule.plan import Host
 from fivenines_core.io.troubles import TROUBLES

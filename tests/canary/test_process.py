@@ -16,10 +16,10 @@ from typing import Any
 import pytest
 from pydantic import TypeAdapter
 
-from canary import process
 from canary.client.classify import TIMEOUT_REASONS
 from canary.config import CanaryConfig, SdkConfig
 from canary.kinds.registry import AnyCheck
+from canary.running import process
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.world import (
     ADDRESSES,
@@ -164,7 +164,7 @@ async def test_a_target_that_is_not_well_when_the_canary_starts_is_asked_and_rep
     monkeypatch: pytest.MonkeyPatch, mode: str, hook: Any, reason: str
 ) -> None:
     """Every cell fails, or is unobserved if it is the canary's own fault, with the reason, and the process is not ready; once the target answers, it is, and every partition has a key."""
-    monkeypatch.setattr("canary.kinds.dynamodb.keys.COMPLAIN_SECONDS", 0.1)
+    monkeypatch.setattr("canary.dynamodb.keys.COMPLAIN_SECONDS", 0.1)
     async with world() as (dns, store, collector):
         dns.mode, well, store.hook = mode, store.hook, hook
         settings = config(dns, store, (collector.url,), free_ports())
@@ -380,7 +380,7 @@ async def test_a_host_that_stalls_again_and_again_still_reports_a_service_that_h
 
 async def test_a_key_that_moved_is_learned_anew(monkeypatch: pytest.MonkeyPatch) -> None:
     """When answers contradict the plan, keys are looked for again and every partition is covered."""
-    monkeypatch.setattr("canary.kinds.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
+    monkeypatch.setattr("canary.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
     async with world() as (dns, store, collector):
         settings = config(dns, store, (collector.url,), free_ports(), partitions=2)
         store.partition_of = lambda pk: f"p{int(pk[-1]) % 2}"  # type: ignore[method-assign]
@@ -666,7 +666,7 @@ async def test_calls_with_retries_and_their_attempts_are_two_numbers() -> None:
 
 async def test_a_split_partition_gets_a_key_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a split there are more partitions than were configured, and every one is asked."""
-    monkeypatch.setattr("canary.kinds.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
+    monkeypatch.setattr("canary.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
     async with world() as (dns, store, collector):
         store.partition_of = lambda pk: f"p{int(pk.rsplit('-', 1)[1]) % 2}"  # type: ignore[method-assign]
         settings = config(dns, store, (collector.url,), free_ports(), partitions=2)

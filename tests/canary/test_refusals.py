@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from canary.client.classify import TIMEOUT_REASONS, classify_response
-from canary.kinds.dynamodb.rejections import LIST_TABLES, WAIT_SECONDS, RejectionTracker
+from canary.dynamodb.rejections import LIST_TABLES, WAIT_SECONDS, RejectionTracker
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import Unobserved
 from tests.canary.test_process import FakeCollector, collector_server, config, dns_server, free_ports, store_server

@@ -10,7 +10,7 @@ from botocore.retries import quota, standard
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.kinds.dynamodb.retries import ATTEMPTS, QUOTA, FailedAttempt, RetryPolicy, is_retryable
+from canary.dynamodb.retries import ATTEMPTS, QUOTA, FailedAttempt, RetryPolicy, is_retryable
 from fivenines_core.wire.observation import Outcome
 
 BROKEN = FailedAttempt(Outcome.SERVER_FAULT, "http_500", 500)

@@ -10,9 +10,9 @@ from botocore.credentials import Credentials
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from canary.client.signature import Signer, amz_date
-from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.items import ItemValue
+from canary.dynamodb import requests
+from canary.dynamodb.items import ItemValue
+from canary.dynamodb.signature import Signer, amz_date
 
 
 def botocore_authorization(body: bytes, target: str, at: float, region: str, token: str | None = None) -> str:

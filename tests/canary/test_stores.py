@@ -16,14 +16,14 @@ from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
-from canary.client.signature import Signer
 from canary.client.tls import tls_context
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
-from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.history import WriteHistory
-from canary.kinds.dynamodb.probes import OperationBuilder, ProbeTurn
-from canary.kinds.dynamodb.table_probes import verdict_of
+from canary.dynamodb import requests
+from canary.dynamodb.history import WriteHistory
+from canary.dynamodb.probes import OperationBuilder, ProbeTurn
+from canary.dynamodb.signature import Signer
+from canary.dynamodb.table_probes import verdict_of
 from canary.schedule.plan import Cell, PartitionKey, hosts
 from fivenines_core.wire.observation import Connection, OperationClass
 from tests.cluster.front_world import ACCESS_KEY_ID, SECRET, create, serving

@@ -7,8 +7,8 @@ import pytest
 
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
-from canary.kinds.dynamodb import old_items
-from canary.kinds.dynamodb.items import ItemValue, as_item
+from canary.dynamodb import old_items
+from canary.dynamodb.items import ItemValue, as_item
 from fivenines_core.wire.observation import OperationClass, Outcome
 from tests.canary.test_process import FakeStore, collector_server, config, dns_server, free_ports, store_server
 from tests.canary.test_process import running as canary

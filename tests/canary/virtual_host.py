@@ -12,7 +12,6 @@ from unittest.mock import patch
 from prometheus_client import CollectorRegistry
 
 from canary.client.path import PathMap
-from canary.host import CanaryHost, Surroundings
 from canary.kinds.http import HttpCheck
 from canary.kinds.kind import SimpleKind
 from canary.reporting.metrics import Metrics
@@ -20,11 +19,12 @@ from canary.reporting.own_report import build_report
 from canary.reporting.spool import Spool
 from canary.reporting.transport import SendResult
 from canary.reporting.transport_setup import ResultTransport
+from canary.running.host import CanaryHost, Surroundings
 from canary.schedule.plan import groups, hosts, phases_of
 from canary.self_check.selfcheck import LagTicker
 from fivenines.config import parse
-from fivenines.simulation.store.clock_patching import patched_clocks
-from fivenines.simulation.store.loop import STARTS_AT, VirtualLoop
+from fivenines.practice.simulated_store.clock_patching import patched_clocks
+from fivenines.practice.simulated_store.loop import STARTS_AT, VirtualLoop
 from fivenines_core.wire.observation import Phase
 
 Response = tuple[float, str | None]

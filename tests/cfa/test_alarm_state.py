@@ -11,7 +11,7 @@ from cfa.config import CfaConfig
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import StateStore
+from cfa.state.database import StateStore
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from tests.cfa.messages.scenarios import entries_of

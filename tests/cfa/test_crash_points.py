@@ -22,8 +22,8 @@ from cfa.delivery.dispatch import DeliveryMonitor
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.incidents.notification import Notification
+from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import ScriptedJudgement, eventually
 from tests.cfa.test_engine import TIMELINE

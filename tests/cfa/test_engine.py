@@ -21,9 +21,9 @@ from cfa.config import CfaConfig
 from cfa.engine import engine as engine_module
 from cfa.engine.engine import Engine
 from cfa.engine.recovery import STATE_LOST, responding_cells
-from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
+from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.shell_world import (

@@ -3,8 +3,8 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.store.finding import FailureBreakdown, classify_failure, describe_outcomes
-from cfa.detectors.store.request_outcomes import RequestOutcomes
+from cfa.detectors.servers.finding import FailureBreakdown, classify_failure, describe_outcomes
+from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent, ServerAssessment
 from cfa.statistics.attempts import FailedAttempt

@@ -28,12 +28,12 @@ from cfa.delivery.fire_drill_runner import FireDrillRunner
 from cfa.delivery.pacing import Pacer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import DrillDelivery, Notification, PendingNotification
 from cfa.messages.labels import alert_labels
 from cfa.messages.message import MessageContext
+from cfa.state.database import Commit, StateStore
 from tests.cfa.shell_world import (
     EPOCH,
     FakeCollector,

@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.merging import HOLD_SECONDS, REPLAY_TIMEOUT_SECONDS, FeedMerger, FeedRun
 from cfa.feeds.port import FeedGap, FeedUnavailable
+from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
 from tests.cfa.test_engine import Killed

@@ -19,9 +19,9 @@ from cfa.delivery.pacing import MAX_BACKOFF_SECONDS, Pacer, retry_at
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.rules.failing_destinations import backlog_of
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification
+from cfa.state.database import Commit, StateStore
 from tests.cfa.shell_world import EPOCH, eventually, incident, running, updated
 
 

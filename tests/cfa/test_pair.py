@@ -19,10 +19,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.delivery.planning import Planner
-from cfa.engine.standby_lease import Lease
-from cfa.engine.state import replica_rows
-from cfa.engine.state.database import Commit, Snapshot, StateStore
-from cfa.engine.state.replica_rows import ReplicaPosition
+from cfa.standby.lease import Lease
+from cfa.state import replica_rows
+from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.state.replica_rows import ReplicaPosition
 from collector.api.lease import Leases
 from collector.api.leases import LeaseApi
 from tests.cfa.shell_world import EPOCH, FakeCollector, Receiver, entry, eventually, serving

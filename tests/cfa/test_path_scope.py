@@ -4,7 +4,7 @@ import random
 
 from cfa.incidents.silence import Mute, expand_scope
 from cfa.statistics.cube import scope_of
-from fivenines.drills.scenario import parse
+from fivenines.practice.drills.scenario import parse
 from tests.cfa.test_scope import attempts, explain
 from tests.cfa.world import START
 

@@ -4,12 +4,12 @@ import msgspec
 import pytest
 
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import Commit, StateStore
-from cfa.engine.state.renamed_rows import rename_stored_services
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.state.database import Commit, StateStore
+from cfa.state.renamed_rows import rename_stored_services
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series

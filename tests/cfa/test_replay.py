@@ -10,7 +10,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import StateStore
+from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import START, World, dns_empty, power_off
 

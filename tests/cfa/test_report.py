@@ -15,7 +15,6 @@ import pytest
 
 from cfa import process as server
 from cfa.config import CfaConfig
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Episode
 from cfa.reports.build import ReportTerms, build_report
 from cfa.reports.compute import compute_report
@@ -24,6 +23,7 @@ from cfa.reports.model import AvailabilityFigure, Report, ReportedIncident
 from cfa.reports.period import Period
 from cfa.reports.wording import availability, duration
 from cfa.services.ledgers import CombinedLedgers
+from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series

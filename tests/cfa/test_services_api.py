@@ -12,8 +12,8 @@ import pytest
 from cfa import process
 from cfa.api import history
 from cfa.config import CfaConfig
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import TimelineEntry
+from cfa.state.database import Commit, StateStore
 from collector.config import CollectorConfig
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import Reading

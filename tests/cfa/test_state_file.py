@@ -10,9 +10,9 @@ import pytest
 
 from cfa import process
 from cfa.delivery.planning import Planner
-from cfa.engine.state import file as state_file
-from cfa.engine.state.database import RETENTION_SECONDS, Commit, StateStore
 from cfa.incidents.incident import IncidentEvent
+from cfa.state import file as state_file
+from cfa.state.database import RETENTION_SECONDS, Commit, StateStore
 from fivenines_core.io.troubles import TROUBLES
 from tests.cfa.shell_world import FakeCollector, incident, running, serving
 from tests.cfa.test_cfa_server import config_for

@@ -9,9 +9,9 @@ import pytest
 
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.public.days import Calendar
-from cfa.engine.state.database import RETENTION_SECONDS, Commit, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
+from cfa.state.database import RETENTION_SECONDS, Commit, StateStore
 from fivenines_core.model.inventory import Inventory
 from tests.cfa.shell_world import FakeCollector, eventually, incident, serving
 from tests.cfa.test_cfa_server import config_for, get

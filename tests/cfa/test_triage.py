@@ -21,12 +21,12 @@ from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction, validate_action, validate_fields
 from cfa.incidents.incident import Episode, IncidentEvent
 from cfa.incidents.lifecycle import incident_id
 from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Evidence, Triage
+from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.on_call import OnCall, older_message
 from tests.cfa.shell_world import EPOCH, incident

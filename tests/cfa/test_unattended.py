@@ -13,10 +13,10 @@ from cfa.config import CfaConfig
 from cfa.delivery.destinations import log
 from cfa.engine.engine import Engine
 from cfa.engine.snapshot_schedule import REST_SECONDS
-from cfa.engine.standby_lease import Lease
-from cfa.engine.state.database import StateStore
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.timeline import MAX_ENTRIES
+from cfa.standby.lease import Lease
+from cfa.state.database import StateStore
 from cfa.statistics.windows import WINDOWS
 from collector.api.lease import Leases
 from collector.api.leases import LeaseApi

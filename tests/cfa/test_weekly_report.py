@@ -18,8 +18,6 @@ import pytest
 from cfa import process
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.engine.state.database import StateStore
-from cfa.engine.state.replica_rows import ReplicaPosition
 from cfa.reports import receivers, weekly
 from cfa.reports.edition import list_editions
 from cfa.reports.job_process import ReportFailed, run_in_child
@@ -27,6 +25,8 @@ from cfa.reports.order import Order
 from cfa.reports.period import Period
 from cfa.reports.weekly import ScheduledReports
 from cfa.services.book import UptimeRecord
+from cfa.state.database import StateStore
+from cfa.state.replica_rows import ReplicaPosition
 from collector import process as collecting
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sender import CounterSender

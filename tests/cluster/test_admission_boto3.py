@@ -10,9 +10,9 @@ import botocore.config
 import pytest
 from botocore.exceptions import ClientError
 
-from canary.client.signature import Signer
+from canary.dynamodb.signature import Signer
 from cluster.contract.store import Index, KeyAttribute, Table
-from fivenines.commands.restore_writer import write_table
+from fivenines.practice.commands.restore_writer import write_table
 from tests.cluster.test_documented_api import url  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.slow

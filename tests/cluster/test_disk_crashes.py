@@ -9,7 +9,7 @@ from cluster.replication.messages import Ballot, Entry
 from cluster.storage.records import WalRecord, replay
 from cluster.storage.table import ItemTable
 from cluster.storage.wal import Wal
-from fivenines.simulation.store.disk import SimulatedDisk
+from fivenines.practice.simulated_store.disk import SimulatedDisk
 from tests.cluster.storage_world import BALLOT, GROUP, got, put, table
 
 KEYS = 40

@@ -10,7 +10,7 @@ from cluster.storage.disk import Disk, RealDisk
 from cluster.storage.page_checksums import DatabaseDamaged
 from cluster.storage.table import ItemTable, TableDamaged
 from cluster.storage.table_file import blank
-from fivenines.simulation.store.disk import SimulatedDisk
+from fivenines.practice.simulated_store.disk import SimulatedDisk
 from tests.cluster.storage_world import GROUP, DiskTrouble, got, put, table
 
 

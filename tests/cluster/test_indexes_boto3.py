@@ -13,13 +13,13 @@ import pytest
 from boto3.dynamodb.conditions import Attr, Key
 from botocore.exceptions import ClientError
 
-from canary.client.signature import Signer
+from canary.dynamodb.signature import Signer
 from cluster.api.http import serve_router
 from cluster.api.operations.tables import new_table
 from cluster.config import Credential
 from cluster.config.topology import Address
 from cluster.storage.index_rows import IndexRows
-from fivenines.commands.restore_writer import write_table
+from fivenines.practice.commands.restore_writer import write_table
 from tests.cluster.front_world import HOST, in_thread
 from tests.cluster.small_region import Region, small_config
 from tests.ports import free_port

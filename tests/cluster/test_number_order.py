@@ -23,7 +23,7 @@ from cluster.storage.format import check
 from cluster.storage.number_order import INDEX
 from cluster.storage.table import ItemTable
 from cluster.storage.worker import ThreadWorker
-from fivenines.simulation.store.disk import SimulatedDisk
+from fivenines.practice.simulated_store.disk import SimulatedDisk
 from tests.cluster.storage_world import GROUP, put, table
 
 FIXTURE = Path(__file__).parents[1] / "promises/fixtures/bb358b5-numbers.tar.xz"

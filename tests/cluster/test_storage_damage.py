@@ -12,7 +12,7 @@ from cluster.storage.disk import RealDisk
 from cluster.storage.records import Change, GroupLog, WalRecord, decode_change, encode_change, replay
 from cluster.storage.table import CorruptItem, ItemTable, TableDamaged
 from cluster.storage.wal import Wal
-from fivenines.simulation.store.disk import SimulatedDisk
+from fivenines.practice.simulated_store.disk import SimulatedDisk
 from tests.cluster.storage_world import BALLOT, got, opened, table
 
 GROUPS = ("t/0", "u/0")

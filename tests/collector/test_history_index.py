@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from collector.audit.history import audit_index
 from collector.audit.report import Audit
+from collector.history.audit import audit_index
 from collector.history.index import FILE_NAME, HistoryIndex
 from collector.history.reading import History
 from collector.history.retention import open_history

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import boto3
 import pytest
 
-from collector.audit.history import audit_history
 from collector.audit.report import Audit
+from collector.history.audit import audit_history
 from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
 from collector.history.store import open_store

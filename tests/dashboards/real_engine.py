@@ -19,8 +19,8 @@ from cfa.delivery.outbox import Outbox
 from cfa.delivery.planning import Planner
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Incident
+from cfa.state.database import Commit, StateStore
 from dashboards.config import ConsoleConfig
 from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient

@@ -10,8 +10,8 @@ from msgspec import inspect
 
 from cfa.config import CfaConfig
 from cfa.detectors.checks.journey_runs import JourneyRun
+from cfa.detectors.jobs.state import JobStatus
 from cfa.detectors.rules import troubles
-from cfa.detectors.rules.job_state import JobStatus
 from cfa.engine.evaluator import Evaluator
 from cfa.feeds.port import FeedState
 from cfa.incidents.incident import Incident

@@ -16,7 +16,7 @@ import pytest
 
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
-from fivenines.drills.store_client import DrillStoreClient, create_session
+from fivenines.practice.drills.store_client import DrillStoreClient, create_session
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(ci=True)]
 NEW = Path(__file__).parents[2]

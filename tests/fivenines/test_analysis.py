@@ -18,9 +18,9 @@ from typer.testing import CliRunner
 
 from cfa import process as engine
 from cfa.engine import snapshots
-from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.reports.files import fetch_report
 from cfa.reports.period import Period
+from cfa.state.database import Commit, Snapshot, StateStore
 from collector import process as collector
 from collector.config import CollectorConfig
 from collector.ledger.exclusion import Exclusion

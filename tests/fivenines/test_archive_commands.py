@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from cluster.archive.directory import DirectoryStore
 from fivenines.cli import app
-from fivenines.commands.restore_writer import parse_restore_time, split_batches
+from fivenines.practice.commands.restore_writer import parse_restore_time, split_batches
 from tests.cluster.front_world import ACCESS_KEY_ID, SECRET, serving
 from tests.cluster.test_archive_restore import archived_table
 

@@ -11,8 +11,8 @@ from typer.testing import CliRunner
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.collector_client import CollectorClient
+from cfa.state.database import Commit, StateStore
 from collector.config import CollectorConfig
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger.file import database_path

@@ -13,7 +13,7 @@ from typer.testing import CliRunner, Result
 
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
-from canary.table import policy
+from canary.dynamodb.table import policy
 from fivenines.cli import app
 from tests.ports import free_port
 

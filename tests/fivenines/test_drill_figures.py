@@ -5,10 +5,10 @@ import xml.etree.ElementTree as ET
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from fivenines.drills.chart import render_chart
-from fivenines.drills.figures import FigureRecorder, MeasuredFigure
-from fivenines.drills.scenario import Scenario, ScenarioError, parse
-from fivenines.drills.verdict import DrillObservations, evaluate_drill
+from fivenines.practice.drills.chart import render_chart
+from fivenines.practice.drills.figures import FigureRecorder, MeasuredFigure
+from fivenines.practice.drills.scenario import Scenario, ScenarioError, parse
+from fivenines.practice.drills.verdict import DrillObservations, evaluate_drill
 
 TYPES = "# TYPE b_total counter\n# TYPE a_total counter\n"
 

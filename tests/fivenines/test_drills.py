@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from fivenines.drills import watch
-from fivenines.drills.scenario import Scenario, ScenarioError, parse
-from fivenines.drills.start import builtin_names, load_builtin
-from fivenines.drills.verdict import DrillObservations, evaluate_drill
-from fivenines.simulation.store.clock_patching import patched_clocks
-from fivenines.simulation.store.networked_loop import NetworkedLoop
+from fivenines.practice.drills import watch
+from fivenines.practice.drills.scenario import Scenario, ScenarioError, parse
+from fivenines.practice.drills.start import builtin_names, load_builtin
+from fivenines.practice.drills.verdict import DrillObservations, evaluate_drill
+from fivenines.practice.simulated_store.clock_patching import patched_clocks
+from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
 
 ZONE = """
 name: zone-power-off

@@ -11,8 +11,8 @@ from collector.config import CollectorConfig
 from fivenines.config import Config
 from fivenines.embedded.component_specs import stack_components
 from fivenines.embedded.log_errors import last_errors
-from fivenines.embedded.stack import Stack, StackFailed
-from fivenines.embedded.supervisor import Supervisor
+from fivenines.practice.demo.stack import Stack, StackFailed
+from fivenines.practice.demo.supervisor import Supervisor
 from tests.ports import free_port
 
 

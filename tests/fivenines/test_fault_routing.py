@@ -5,7 +5,7 @@ import pytest
 from cluster.config.topology import build
 from cluster.faults.fault import Fault, FaultKind
 from fivenines.config import Config
-from fivenines.embedded.fault_routing import FaultPlan, FaultRefused, plan_fault
+from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_fault
 
 CONFIG = Config()
 TOPOLOGY = build(CONFIG.cluster, single=False)

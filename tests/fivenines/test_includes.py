@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from cfa.engine.state import file as state_file
+from cfa.state import file as state_file
 from fivenines.config import ConfigError, load
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines.embedded.reload_socket import ReloadRequest

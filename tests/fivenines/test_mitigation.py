@@ -10,8 +10,8 @@ from cluster.config import ClusterConfig
 from cluster.config.topology import build
 from cluster.dns.answers import answer, directory
 from cluster.faults.fault import Fault
-from fivenines.embedded.fault_control import FaultControl
-from fivenines.embedded.mitigation import MitigationRefused, Mitigations, Order
+from fivenines.practice.demo.fault_control import FaultControl
+from fivenines.practice.demo.mitigation import MitigationRefused, Mitigations, Order
 
 TOPOLOGY = build(ClusterConfig(), single=False)
 

@@ -16,7 +16,7 @@ from fivenines.commands import pipeline
 from fivenines.commands.check_results import FAILS, CheckResult
 from fivenines.commands.junit import Case, junit_xml
 from fivenines.config import parse
-from fivenines.simulation.store.loop import run_virtually
+from fivenines.practice.simulated_store.loop import run_virtually
 from fivenines_core.model.masking import forget_secrets
 from fivenines_core.wire.observation import Outcome
 from tests.site import site

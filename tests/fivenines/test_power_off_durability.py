@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from fivenines.drills.durability import (
+from fivenines.practice.checkers.history import Operation, OperationKind, OperationOutcome
+from fivenines.practice.drills.durability import (
     SORT_KEY,
     find_lost_writes,
     find_unlinearizable_keys,
@@ -12,8 +13,7 @@ from fivenines.drills.durability import (
     group_by_key,
     longest_gaps,
 )
-from fivenines.drills.replication_health import find_incomplete_groups
-from fivenines.simulation.checkers.history import Operation, OperationKind, OperationOutcome
+from fivenines.practice.drills.replication_health import find_incomplete_groups
 
 
 def op(

@@ -6,8 +6,7 @@ import time
 
 import pytest
 
-from fivenines.drills.durability import SORT_KEY
-from fivenines.simulation.checkers.history import (
+from fivenines.practice.checkers.history import (
     UNRETURNED,
     WRITES,
     History,
@@ -15,7 +14,8 @@ from fivenines.simulation.checkers.history import (
     OperationKind,
     OperationOutcome,
 )
-from fivenines.simulation.checkers.linearizable import check_linearizable
+from fivenines.practice.checkers.linearizable import check_linearizable
+from fivenines.practice.drills.durability import SORT_KEY
 
 KINDS = (
     OperationKind.PUT,

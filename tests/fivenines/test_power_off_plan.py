@@ -4,11 +4,11 @@ import itertools
 
 import pytest
 
-from fivenines.drills.durability import Durability
-from fivenines.drills.power_off import RandomPowerOffs, Storm, plan_storms
-from fivenines.drills.scenario import Scenario, ScenarioError, parse, unsupported_faults
-from fivenines.drills.start import load_builtin
-from fivenines.drills.verdict import DrillObservations, evaluate_drill
+from fivenines.practice.drills.durability import Durability
+from fivenines.practice.drills.power_off import RandomPowerOffs, Storm, plan_storms
+from fivenines.practice.drills.scenario import Scenario, ScenarioError, parse, unsupported_faults
+from fivenines.practice.drills.start import load_builtin
+from fivenines.practice.drills.verdict import DrillObservations, evaluate_drill
 
 ZONES = {zone: tuple(f"{zone}-node-{n}" for n in (1, 2, 3)) for zone in ("az1", "az2", "az3")}
 TEXT = """

@@ -2,12 +2,12 @@
 
 import pytest
 
-from fivenines.commands.drill import _filter_scenarios, _load_scenarios
-from fivenines.drills.durability import Durability, LostWrite
-from fivenines.drills.report import DrillRow, format_table, format_verdict
-from fivenines.drills.scenario import ScenarioError
-from fivenines.drills.start import builtin_names, load_builtin
-from fivenines.drills.verdict import could_not_run, evaluate_drill
+from fivenines.practice.commands.drill import _filter_scenarios, _load_scenarios
+from fivenines.practice.drills.durability import Durability, LostWrite
+from fivenines.practice.drills.report import DrillRow, format_table, format_verdict
+from fivenines.practice.drills.scenario import ScenarioError
+from fivenines.practice.drills.start import builtin_names, load_builtin
+from fivenines.practice.drills.verdict import could_not_run, evaluate_drill
 from tests.fivenines.test_power_off_plan import found, paged, shaken
 
 

@@ -7,8 +7,8 @@ from canary.client.faults import Fault as CanaryFault
 from canary.client.network import Network
 from cluster.faults.fault import Fault
 from cluster.faults.injection import FaultSet
-from fivenines.drills.run import with_seed
-from fivenines.drills.scenario import parse
+from fivenines.practice.drills.run import with_seed
+from fivenines.practice.drills.scenario import parse
 
 DROP = {"kind": "drop", "from": "az1-router-1", "to": "az2-node-1", "probability": 0.5}
 

@@ -18,14 +18,14 @@ from cluster.faults.fault import Fault
 from fivenines.cli import app
 from fivenines.config import parse
 from fivenines.config.regions import region_configs
-from fivenines.drills.region_loss import RegionLoss, summarize_scrub
-from fivenines.drills.scenario import for_region
-from fivenines.drills.start import builtin_names, load_builtin
-from fivenines.drills.verdict import DrillObservations, evaluate_drill
 from fivenines.embedded.component_specs import stack_components
-from fivenines.embedded.fault_routing import plan_fault
 from fivenines.embedded.wiring import resolve
-from fivenines.simulation.stack.drill import simulate_drill
+from fivenines.practice.demo.fault_routing import plan_fault
+from fivenines.practice.drills.region_loss import RegionLoss, summarize_scrub
+from fivenines.practice.drills.scenario import for_region
+from fivenines.practice.drills.start import builtin_names, load_builtin
+from fivenines.practice.drills.verdict import DrillObservations, evaluate_drill
+from fivenines.practice.simulated_stack.drill import simulate_drill
 from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
 THREE = """

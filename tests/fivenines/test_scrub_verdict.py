@@ -1,6 +1,6 @@
 """What the power-off drill makes of the scrubs of all zones."""
 
-from fivenines.embedded.zone_states import scrub_verdict
+from fivenines.practice.demo.zone_states import scrub_verdict
 
 SOUND = {"clean": True, "complete": True, "replicas": ["a", "b", "c"], "mismatches": 0, "repaired": 0, "undecided": 0}
 

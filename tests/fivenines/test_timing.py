@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from fivenines.simulation.store.loop import run_virtually
+from fivenines.practice.simulated_store.loop import run_virtually
 from tests.timing import at_once, stopwatch
 
 

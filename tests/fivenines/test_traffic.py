@@ -9,8 +9,8 @@ import pytest
 from collector.config import CollectorConfig
 from collector.config.customers import CustomersConfig
 from fivenines.config import TrafficConfig
-from fivenines.embedded import traffic
-from fivenines.embedded.sdk_events import SdkMonitor
+from fivenines.practice.demo import traffic
+from fivenines.practice.demo.sdk_events import SdkMonitor
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import ledger_of
 from tests.collector.samples import running

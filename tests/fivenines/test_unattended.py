@@ -11,7 +11,7 @@ import pytest
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.logs import MAX_REPEATS, REPEAT_SECONDS, LogFile, RepeatLimit
-from fivenines.embedded.supervisor import Supervisor
+from fivenines.practice.demo.supervisor import Supervisor
 from fivenines_core.io import restarts
 from fivenines_core.io.troubles import TROUBLES
 

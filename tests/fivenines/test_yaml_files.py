@@ -11,8 +11,8 @@ import yaml
 from cfa.config import CfaConfig, burn_rates, openslo
 from fivenines.commands.backtest_policy import apply_policy
 from fivenines.config import ConfigError, json_schema, load, parse
-from fivenines.drills import scenario
-from fivenines.drills.power_off import RandomPowerOffs
+from fivenines.practice.drills import scenario
+from fivenines.practice.drills.power_off import RandomPowerOffs
 from fivenines_core.io.quantities import parse_duration
 from tests.fivenines.test_config import problem
 

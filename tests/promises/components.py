@@ -12,7 +12,7 @@ import tests.promises.clock  # noqa: F401  # before the product, which keeps ref
 from fivenines.config import load
 from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.runtime import configure_logging
-from fivenines.embedded.stack import prepare
+from fivenines.practice.demo.stack import prepare
 
 
 async def main(path: Path) -> None:

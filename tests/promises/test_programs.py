@@ -19,7 +19,7 @@ import pytest
 import yaml
 
 from fivenines.config import ConfigError, load
-from fivenines.drills.scenario import ScenarioError, parse
+from fivenines.practice.drills.scenario import ScenarioError, parse
 from tests.promises import interface
 from tests.promises.observation import Observations, observe_store
 from tests.promises.small_stack import SERVERS, small_stack

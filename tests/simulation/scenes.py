@@ -4,16 +4,16 @@ import asyncio
 import functools
 import itertools
 
+from fivenines.practice.checkers.history import History, OperationKind, OperationOutcome
+from fivenines.practice.checkers.verdict import RunVerdict
+from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
+from fivenines.practice.simulated_store.trace import Trace
+from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World
 from fivenines.simulation.checkers.consistency import check_history
-from fivenines.simulation.checkers.history import History, OperationKind, OperationOutcome
-from fivenines.simulation.checkers.verdict import RunVerdict
 from fivenines.simulation.store import convergence
 from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
 from fivenines.simulation.store.faults import FaultExecutor
 from fivenines.simulation.store.nemesis import PlannedFault, PlannedFaultKind
-from fivenines.simulation.store.runner import RunRecorder, run_recorded
-from fivenines.simulation.store.trace import Trace
-from fivenines.simulation.store.world import TABLE, RegionOptions, World
 
 LONGEST_SECONDS = 600.0
 ANSWERED = (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)

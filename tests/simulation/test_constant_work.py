@@ -4,7 +4,7 @@ import asyncio
 
 from cluster.contract.store import ItemKey
 from cluster.faults.fault import Fault, FaultKind
-from fivenines.simulation.store.world import TABLE
+from fivenines.practice.simulated_store.world import TABLE
 from tests.simulation.scenes import scene
 
 COLD = Fault(kind=FaultKind.COLD_CACHE, ms=0)

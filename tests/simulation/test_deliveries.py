@@ -9,11 +9,11 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.engine.state.database import StateStore
 from cfa.process import Ports, build
-from fivenines.simulation.store.clock_patching import patched_clocks
-from fivenines.simulation.store.loop import STARTS_AT
-from fivenines.simulation.store.networked_loop import NetworkedLoop
+from cfa.state.database import StateStore
+from fivenines.practice.simulated_store.clock_patching import patched_clocks
+from fivenines.practice.simulated_store.loop import STARTS_AT
+from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
 from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
 
 PLACES = (

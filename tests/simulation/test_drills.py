@@ -9,11 +9,11 @@ from typer.testing import CliRunner
 from fivenines.cli import app
 from fivenines.config import Config
 from fivenines.config import parse as configuration
-from fivenines.drills.scenario import Scenario, parse
-from fivenines.drills.start import builtin_names, load_builtin
-from fivenines.simulation.stack.drill import SimulatedDrillResult, simulate_drill
-from fivenines.simulation.stack.parallel import DrillJob, run
-from fivenines.simulation.stack.simulated_stack import prepare_config
+from fivenines.practice.drills.scenario import Scenario, parse
+from fivenines.practice.drills.start import builtin_names, load_builtin
+from fivenines.practice.simulated_stack.drill import SimulatedDrillResult, simulate_drill
+from fivenines.practice.simulated_stack.parallel import DrillJob, run
+from fivenines.practice.simulated_stack.simulated_stack import prepare_config
 
 SOAK_SECONDS = float(os.environ.get("SOAK_SECONDS", "inf"))
 """Drills that would last longer are run for so long, with the same expectations."""

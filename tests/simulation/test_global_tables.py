@@ -12,11 +12,11 @@ from cluster.control import catalogue
 from cluster.global_tables import rows
 from cluster.storage.records import Change, encode_changes
 from cluster.storage.system_rows import beside
-from fivenines.simulation.checkers.verdict import RunVerdict
-from fivenines.simulation.store.regions import SimulatedRegions
-from fivenines.simulation.store.runner import RunRecorder, run_recorded
-from fivenines.simulation.store.trace import Trace
-from fivenines.simulation.store.world import TABLE
+from fivenines.practice.checkers.verdict import RunVerdict
+from fivenines.practice.simulated_store.regions import SimulatedRegions
+from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
+from fivenines.practice.simulated_store.trace import Trace
+from fivenines.practice.simulated_store.world import TABLE
 
 LAG, BACKLOG = "store_replication_lag_seconds", "store_replication_backlog_items"
 

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fivenines.simulation.checkers.history import UNRETURNED, WRITES, Operation, OperationKind, OperationOutcome
-from fivenines.simulation.checkers.linearizable import check_linearizable
+from fivenines.practice.checkers.history import UNRETURNED, WRITES, Operation, OperationKind, OperationOutcome
+from fivenines.practice.checkers.linearizable import check_linearizable
 
 SLOTS = ("a", "b")
 

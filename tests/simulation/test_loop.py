@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from fivenines.simulation.store.loop import STARTS_AT, DeadlockError, VirtualLoop, run_virtually
+from fivenines.practice.simulated_store.loop import STARTS_AT, DeadlockError, VirtualLoop, run_virtually
 
 
 def test_an_hour_costs_nothing():

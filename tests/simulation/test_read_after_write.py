@@ -7,8 +7,8 @@ import pytest
 
 from cluster.contract.store import Bounds, ItemKey
 from cluster.node.read_barrier import WAIT_SECONDS
+from fivenines.practice.simulated_store.world import TABLE
 from fivenines.simulation.store.nemesis import PlannedFaultKind
-from fivenines.simulation.store.world import TABLE
 from tests.simulation.scenes import scene
 
 

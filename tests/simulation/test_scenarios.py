@@ -7,7 +7,7 @@ import pytest
 from cluster.contract.messages import Refused, Routes, WhatRoutes
 from cluster.control import catalogue
 from cluster.replication.roles import Kept
-from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
+from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.simulation.store.nemesis import PlannedFaultKind
 from tests.simulation.scenes import ANSWERED, gap, scene
 

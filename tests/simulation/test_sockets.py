@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-import canary.worker
-from fivenines.simulation.store.clock_patching import patched_clocks
-from fivenines.simulation.store.networked_loop import NetworkedLoop
+import canary.dynamodb.worker
+from fivenines.practice.simulated_store.clock_patching import patched_clocks
+from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
 
 Story = Callable[[NetworkedLoop], Awaitable[None]]
 
@@ -104,6 +104,6 @@ def test_clocks_are_virtual_inside_and_real_again_afterwards() -> None:
     """Those that modules have taken by name as well."""
     real = time.monotonic
     with patched_clocks(lambda: 5.0, lambda: 7.0):
-        assert (time.monotonic(), time.time(), canary.worker.monotonic()) == (5.0, 7.0, 5.0)
+        assert (time.monotonic(), time.time(), canary.dynamodb.worker.monotonic()) == (5.0, 7.0, 5.0)
     assert time.monotonic is real
-    assert canary.worker.monotonic is real
+    assert canary.dynamodb.worker.monotonic is real

@@ -22,8 +22,8 @@ from cluster.node import autoadmin, copying, hosting, housekeeping, split_planne
 from cluster.replica.cutover import Stage
 from cluster.storage import snapshot
 from cluster.transactions import intents
-from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
-from fivenines.simulation.store.world import TABLE, InlineWorker
+from fivenines.practice.checkers.history import OperationKind, OperationOutcome
+from fivenines.practice.simulated_store.world import TABLE, InlineWorker
 from tests.simulation.scenes import gap, scene
 
 

@@ -13,9 +13,9 @@ from cluster.control.catalogue import catalogue_table
 from cluster.routing.coordinator import Coordinator
 from cluster.routing.leaders import Leaders
 from cluster.transactions import intents, records
+from fivenines.practice.simulated_store.world import InlineWorker
 from fivenines.simulation.store.bank import BankWorkload, build_balance_update, locate_account, parse_account
 from fivenines.simulation.store.nemesis import PlannedFaultKind
-from fivenines.simulation.store.world import InlineWorker
 from tests.simulation.scenes import scene
 
 

@@ -13,9 +13,9 @@ from cluster.contract.messages import ItemIs, ReadItem, Refused, RoutesChanged
 from cluster.contract.store import ErrorKind, ItemKey
 from cluster.transport.connections import Connections
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
-from fivenines.simulation.store.loop import run_virtually
-from fivenines.simulation.store.network import SimulatedNetwork
-from fivenines.simulation.store.trace import Trace
+from fivenines.practice.simulated_store.loop import run_virtually
+from fivenines.practice.simulated_store.network import SimulatedNetwork
+from fivenines.practice.simulated_store.trace import Trace
 from tests.cluster.small_region import WORKER
 from tests.timing import stopwatch
 

@@ -10,9 +10,9 @@ import pytest
 from canary.config.transport import JetStreamConfig
 from canary.reporting.jetstream import JetStreamTransport, subject_of
 from canary.reporting.transport import SendResult
-from collector.api.jetstream import load_consumer_id
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
+from collector.jetstream.intake import load_consumer_id
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port
 from tests.transports.test_one_suite import counted, holds

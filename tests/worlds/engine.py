@@ -15,8 +15,8 @@ from aiohttp.web import HTTPNotFound
 from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.engine.state.database import StateStore
 from cfa.process import Ports, build
+from cfa.state.database import StateStore
 from dashboards.console.incident import silence_scope
 from dashboards.console.payloads.incidents import Incident
 from fivenines.embedded.removed import with_removed

@@ -9,8 +9,8 @@ from pathlib import Path
 from unittest.mock import patch
 from urllib.parse import urlsplit
 
-from fivenines.simulation.store.clock_patching import patched_clocks
-from fivenines.simulation.store.loop import STARTS_AT
+from fivenines.practice.simulated_store.clock_patching import patched_clocks
+from fivenines.practice.simulated_store.loop import STARTS_AT
 from tests.worlds.engine import posts_go_to
 from tests.worlds.installation import Installation
 from tests.worlds.jobs import Job

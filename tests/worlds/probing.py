@@ -10,13 +10,13 @@ from unittest.mock import patch
 
 from prometheus_client import CollectorRegistry
 
-from canary import zone
-from canary.host import CanaryHost, Surroundings
 from canary.reporting.http import POST_TIMEOUT_SECONDS
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import build_report
 from canary.reporting.transport import SendResult
 from canary.reporting.transport_setup import spool_for
+from canary.running import zone
+from canary.running.host import CanaryHost, Surroundings
 from canary.schedule.plan import hosts
 from canary.self_check import selfcheck
 from collector.api.confirmation_requests import ConfirmationBoard

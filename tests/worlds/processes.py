@@ -5,7 +5,7 @@ from collections.abc import Callable, Coroutine
 from contextvars import ContextVar, copy_context
 from heapq import heappop
 
-from fivenines.simulation.store.networked_loop import NetworkedLoop
+from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
 
 PROCESS: ContextVar[str] = ContextVar("process", default="")
 """The name of the process to which a task or a timer belongs. Whatever it starts inherits the name."""

@@ -8,9 +8,9 @@ from typing import Literal
 from cfa.detectors.checks.alert import BLIP, MAX_EXAMPLES, RECOVERED, RECOVERY_REASONS, Alert, AlertState
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.results import StillHealthy
-from cfa.detectors.store.finding import FailureBreakdown, classify_failure
+from cfa.detectors.servers.finding import FailureBreakdown, classify_failure
+from cfa.detectors.servers.server_view import side_of
 from cfa.detectors.store.recovery import failure_ratio_upper_bound
-from cfa.detectors.store.server_view import side_of
 from cfa.incidents.incident import (
     AffectedService,
     BlastRadius,

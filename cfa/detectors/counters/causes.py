@@ -7,7 +7,7 @@ long as the cause explains it.
 
 from collections.abc import Iterable
 
-from cfa.detectors.counters.inputs import Cause
+from cfa.incidents.counter_inputs import Cause
 from cfa.incidents.incident import Incident
 
 CAUSE_LINGER_SECONDS = 60.0

@@ -1,6 +1,6 @@
 """Apply operator actions (acknowledge, resolve, mute …) to incidents about failing tables (pure).
 
-These incidents come from :mod:`cfa.engine.counters.runner`, which evaluates per-table request counts every ten seconds;
+These incidents come from :mod:`cfa.bulk.runner`, which evaluates per-table request counts every ten seconds;
 one evaluation is a "tick". The runner reads operator actions from the alarm engine's journal and applies each one
 between two ticks.
 
@@ -18,8 +18,8 @@ import msgspec
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
-from cfa.detectors.counters.inputs import Cause, CausesAtTick, TableInputs
 from cfa.incidents.actions import RecordedAction
+from cfa.incidents.counter_inputs import Cause, CausesAtTick, TableInputs
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.silence import expand_scope
 from cfa.incidents.triage import Evidence, Triage

@@ -20,9 +20,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
-from cfa.detectors.store.request_outcomes import RequestOutcomes
+from cfa.detectors.servers.request_outcomes import RequestOutcomes
+from cfa.detectors.servers.server_view import ServersView
 from cfa.detectors.store.scan import ScopeScan
-from cfa.detectors.store.server_view import ServersView
 from cfa.incidents.incident import Severity
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import SIDES, Cube

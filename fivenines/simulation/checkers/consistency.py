@@ -1,8 +1,8 @@
 """Check a client history: strong operations are linearizable, and eventual reads return only written values (pure)."""
 
-from fivenines.simulation.checkers.history import WRITES, History, Operation, OperationKind, OperationOutcome
-from fivenines.simulation.checkers.linearizable import check_linearizable
-from fivenines.simulation.checkers.verdict import RunVerdict
+from fivenines.practice.checkers.history import WRITES, History, Operation, OperationKind, OperationOutcome
+from fivenines.practice.checkers.linearizable import check_linearizable
+from fivenines.practice.checkers.verdict import RunVerdict
 
 NOT_APPLIED = frozenset({OperationOutcome.FAILED, OperationOutcome.CONDITION_FALSE})
 

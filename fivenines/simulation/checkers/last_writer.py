@@ -10,7 +10,7 @@ observed, never the store's version numbers. Write B must win over write A in an
 
 from collections.abc import Mapping, Sequence
 
-from fivenines.simulation.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
+from fivenines.practice.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
 
 TICKS_SECONDS = 0.001
 """Margin for hybrid timestamps, which run ahead of the clocks by a microsecond per write."""

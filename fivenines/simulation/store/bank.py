@@ -13,8 +13,8 @@ from cluster.contract.store import Action, ErrorKind, Item, ItemKey, KeyAttribut
 from cluster.contract.transactions import TransactionCancelled
 from cluster.routing.router import RouterBack
 from cluster.transactions import intents
+from fivenines.practice.simulated_store.world import World
 from fivenines.simulation.checkers.bank import Account, BankModel
-from fivenines.simulation.store.world import World
 
 T = TypeVar("T")
 TABLES = ("bank0", "bank1")

@@ -21,8 +21,8 @@ from cluster.contract.store import (
     WriteRequest,
 )
 from cluster.routing.router import RouterBack
-from fivenines.simulation.checkers.history import WRITES, History, Operation, OperationKind, OperationOutcome
-from fivenines.simulation.store.trace import Trace
+from fivenines.practice.checkers.history import WRITES, History, Operation, OperationKind, OperationOutcome
+from fivenines.practice.simulated_store.trace import Trace
 
 SLOTS = ("a", "b")
 """The two sort keys that clients use under every partition key."""

@@ -7,7 +7,7 @@ MemDS is thus the same with warm and cold caches, and losing the caches cannot o
 import asyncio
 
 from cluster.faults.fault import Fault, FaultKind
-from fivenines.simulation.store.world import TABLE, World
+from fivenines.practice.simulated_store.world import TABLE, World
 
 REQUESTS = 100
 _FAULT = "cold caches"

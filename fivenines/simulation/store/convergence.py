@@ -12,9 +12,9 @@ from cluster.replica.group import HostedGroup
 from cluster.replication.membership import storage
 from cluster.replication.roles import Kept
 from cluster.storage.table import CorruptItem
-from fivenines.simulation.checkers.history import History, Operation, OperationKind, OperationOutcome
+from fivenines.practice.checkers.history import History, Operation, OperationKind, OperationOutcome
+from fivenines.practice.simulated_store.world import InlineWorker, World
 from fivenines.simulation.store.clients import SLOTS, SimulatedClient
-from fivenines.simulation.store.world import InlineWorker, World
 
 GRACE_SECONDS = 10.0
 """Time allowed after the last fault, enough for a full restart, a lease expiry, an election and a leader search."""

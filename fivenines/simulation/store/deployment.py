@@ -8,10 +8,10 @@ import asyncio
 import itertools
 
 from cluster.contract.formats import NEWEST
-from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
+from fivenines.practice.checkers.history import OperationKind, OperationOutcome
+from fivenines.practice.simulated_store.world import World
 from fivenines.simulation.store import gating
 from fivenines.simulation.store.clients import SLOTS, SimulatedClient
-from fivenines.simulation.store.world import World
 
 DEPLOYMENT_PROBABILITY = 0.1
 """The fraction of runs that end with a deployment."""

@@ -11,9 +11,9 @@ from collections.abc import Awaitable, Callable
 from cluster.contract.store import KeyAttribute, StoreError, Table
 from cluster.faults.fault import Fault
 from cluster.storage.table import TableDamaged
-from fivenines.simulation.store.clocks import RATE_BOUND
+from fivenines.practice.simulated_store.clocks import RATE_BOUND
+from fivenines.practice.simulated_store.world import WALL_CLOCK_EPOCH, World
 from fivenines.simulation.store.nemesis import PlannedFault, PlannedFaultKind
-from fivenines.simulation.store.world import WALL_CLOCK_EPOCH, World
 
 UndoFault = Callable[[], Awaitable[None]]
 

@@ -12,9 +12,9 @@ from typing import Any
 from cfa.deployments.gate.decision import Decision, GateInputs, GateQuery, GateResponse, decide
 from cfa.deployments.gate.history import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
-from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
+from fivenines.practice.checkers.history import OperationKind, OperationOutcome
+from fivenines.practice.simulated_store.world import TABLE, World
 from fivenines.simulation.store.clients import SLOTS, SimulatedClient
-from fivenines.simulation.store.world import TABLE, World
 from fivenines_core.wire import observation
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Series

@@ -35,8 +35,8 @@ from cluster.routing.router import RouterBack
 from cluster.scrub import indexes as upkeep
 from cluster.storage import index_rows
 from cluster.storage.table import PAGE_BYTES, CorruptItem, TableDamaged
+from fivenines.practice.simulated_store.world import World
 from fivenines.simulation.checkers.indexes import index_difference
-from fivenines.simulation.store.world import World
 
 NAME = "indexed"
 TIMEOUT_SECONDS = 30.0

@@ -19,10 +19,10 @@ from cluster.node import autoadmin, housekeeping
 from cluster.replica.group import HostedGroup
 from cluster.replication.membership import storage
 from cluster.storage import snapshot
+from fivenines.practice.checkers.history import History, OperationKind, OperationOutcome
+from fivenines.practice.simulated_store.world import TABLE, World
 from fivenines.simulation.checkers import consistency
-from fivenines.simulation.checkers.history import History, OperationKind, OperationOutcome
 from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
-from fivenines.simulation.store.world import TABLE, World
 
 KEYS = 12
 GAP_SECONDS = 0.1

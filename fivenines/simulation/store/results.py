@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from fivenines.simulation.checkers.verdict import Violation
+from fivenines.practice.checkers.verdict import Violation
 
 
 @dataclass(slots=True)

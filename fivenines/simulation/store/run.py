@@ -8,21 +8,21 @@ import time
 import traceback
 from dataclasses import dataclass
 
+from fivenines.practice.checkers.history import History, Operation, OperationKind, OperationOutcome
+from fivenines.practice.checkers.verdict import RunVerdict
+from fivenines.practice.simulated_store.network import NetworkConditions
+from fivenines.practice.simulated_store.regions import Mode
+from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
+from fivenines.practice.simulated_store.trace import Trace
+from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World
 from fivenines.simulation.checkers.consistency import check_history
-from fivenines.simulation.checkers.history import History, Operation, OperationKind, OperationOutcome
-from fivenines.simulation.checkers.verdict import RunVerdict
 from fivenines.simulation.store import convergence, deployment
 from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
 from fivenines.simulation.store.faults import FaultExecutor
 from fivenines.simulation.store.global_run import GlobalRun, mode_of
 from fivenines.simulation.store.nemesis import FaultTargets, PlannedFault, plan_faults
-from fivenines.simulation.store.network import NetworkConditions
-from fivenines.simulation.store.regions import Mode
 from fivenines.simulation.store.results import RunReport
-from fivenines.simulation.store.runner import RunRecorder, run_recorded
-from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.workloads import choose_workloads
-from fivenines.simulation.store.world import TABLE, RegionOptions, World
 
 WARM_UP_SECONDS = 4.0
 FAULTY_SECONDS = 42.0

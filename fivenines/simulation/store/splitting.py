@@ -13,8 +13,8 @@ from cluster.contract.store import StoreError, Table
 from cluster.control import balancing, catalogue, lineage
 from cluster.control.split_point import Cause
 from cluster.node import copying, splitter
-from fivenines.simulation.checkers.partitions import tiles_ring
-from fivenines.simulation.store.world import World
+from fivenines.practice.checkers.partitions import tiles_ring
+from fivenines.practice.simulated_store.world import World
 
 TIMEOUT_SECONDS = 30.0
 QUIET_SECONDS = 20.0

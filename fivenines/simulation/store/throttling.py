@@ -13,7 +13,7 @@ from cluster.contract.admission import Throttled
 from cluster.contract.store import ItemKey, KeyAttribute, StoreError, Table, TableOptions, WriteRequest
 from cluster.faults.fault import Fault, FaultKind
 from cluster.routing.router import RouterBack
-from fivenines.simulation.store.world import World
+from fivenines.practice.simulated_store.world import World
 
 UNITS_PER_SECOND = 2
 CHECKED_SECONDS = 12.0

@@ -6,8 +6,8 @@ from collections import Counter
 
 import yaml
 
-from canary.joined_process import JoinedCanary
 from canary.joining.folder import JoinedFolder, Membership
+from canary.joining.process import JoinedCanary
 from collector.gateway.boards import Workload
 from collector.gateway.certificate import Certificate
 from fivenines.config import parse

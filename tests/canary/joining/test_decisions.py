@@ -10,7 +10,7 @@ from canary.joining.centre_clock import CentreClock
 from canary.joining.folder import JoinedFolder
 from canary.joining.offers import ORPHANED_SECONDS, Offers
 from canary.kinds.registry import CanarySection
-from canary.open_loop import OpenLoop
+from canary.schedule.open_loop import OpenLoop
 from canary.schedule.plan import Host
 from canary.schedule.schedule import schedules_of
 from fivenines_core.wire.assignment import Assignment
@@ -96,7 +96,7 @@ def test_host_names_are_stable_and_distinct(tmp_path, monkeypatch):
 
 def test_frequent_reloads_neither_starve_nor_repeat_a_rare_check(monkeypatch):
     host, ticks, start, now = Host("far-canary-1", "far", 0, is_joined=True), [], 0.0, 0.0
-    monkeypatch.setattr("canary.open_loop.monotonic", lambda: now)
+    monkeypatch.setattr("canary.schedule.open_loop.monotonic", lambda: now)
     for reload in range(900):
         names = [*(f"other{number}" for number in range(reload % 4)), "rare"]
         checks = [{"kind": "tcp", "name": name, "host": "db", "port": 1, "cadence_seconds": 300} for name in names]

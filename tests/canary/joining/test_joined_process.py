@@ -121,7 +121,7 @@ async def test_results_carry_the_centres_time(scene, monkeypatch, ahead):
 
 
 async def test_a_check_runs_once_its_secret_appears(scene, tmp_path, monkeypatch):
-    monkeypatch.setattr("canary.joined_process.RETRY_SECONDS", 0.0)
+    monkeypatch.setattr("canary.joining.process.RETRY_SECONDS", 0.0)
     assign(scene.centre, {"shop": service(scene, "1s", token_file=str(tmp_path / "secret"))})
     async with scene.centre.running(), scene.canary() as canary:
         (unusable,) = (await until(lambda: reports(scene.collector)))[0].unusable

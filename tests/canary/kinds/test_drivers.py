@@ -23,7 +23,7 @@ def test_drivers_are_imported_on_demand_and_named_if_missing():
     output = run_python(f"""
 import sys
 from tests.canary.kinds.connecting import check_of, probe
-import canary.process, fivenines.cli
+import canary.running.process, fivenines.cli
 checks = [check_of(f"{{scheme}}://host:1") for scheme in {list(DRIVERS)}]
 check_of("tcp://host:1").prepare()
 print(sorted({{*{list(DRIVERS.values())}, "h2", "google.protobuf"}} & sys.modules.keys()))

@@ -12,8 +12,8 @@ from cfa.delivery.destinations.by_apprise import AppriseDestination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.pacing import MAX_BACKOFF_SECONDS, MAX_BATCH_SIZE, Pacer
-from cfa.engine.state.database import StateStore
 from cfa.incidents.notification import PendingNotification
+from cfa.state.database import StateStore
 from tests.cfa.channels.pages import copies, outage
 from tests.cfa.shell_world import EPOCH, eventually, running, serving
 

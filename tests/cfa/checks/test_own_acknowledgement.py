@@ -19,10 +19,10 @@ from cfa.delivery.destinations.pagerduty import build_events
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.planning import Planner
 from cfa.engine.engine import Engine
-from cfa.engine.state.database import StateStore
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from cfa.reports.incidents import _outages
+from cfa.state.database import StateStore
 from fivenines.cli import app
 from fivenines_core.io.listener import listening
 from tests.cfa.checks.story import Story, down, team

@@ -10,8 +10,8 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from cfa import process
 from cfa.delivery.outbox import _DestinationWorker
-from cfa.engine.state.database import StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction
+from cfa.state.database import StateStore
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.checks.story import Story

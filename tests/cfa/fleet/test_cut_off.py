@@ -6,10 +6,10 @@ from dataclasses import replace
 import pytest
 
 from cfa.api.public.impact import impact_of
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.reports.stored_incidents import read_incidents
 from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.state.database import Commit, StateStore
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from fivenines_core.wire.codec import Batch, decode_feed

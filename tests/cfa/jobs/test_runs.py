@@ -3,9 +3,9 @@
 import msgspec
 import pytest
 
-from cfa.detectors.rules.job_runs import MAX_RUNS
+from cfa.detectors.jobs.runs import MAX_RUNS
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import Commit, StateStore
+from cfa.state.database import Commit, StateStore
 from tests.cfa.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, after_first_run
 
 RELEASED_STATE = b"""

@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 
-from cfa.detectors.rules.job_tally import RunTally
+from cfa.detectors.jobs.tally import RunTally
 from cfa.reports.period import Period
 from cfa.services.book import UptimeRecord
 from tests.cfa.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, JobStory, after_first_run

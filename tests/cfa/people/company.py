@@ -16,9 +16,9 @@ from aiohttp import web
 
 from cfa import process
 from cfa.api.routes import build_access
-from cfa.engine.standby import PairMember
-from cfa.engine.standby_follower import Follower
-from cfa.engine.state.database import StateStore
+from cfa.standby.follower import Follower
+from cfa.standby.pair import PairMember
+from cfa.state.database import StateStore
 from dashboards.config import ConsoleConfig
 from dashboards.console import app as console
 from fivenines_core.io.listener import listening

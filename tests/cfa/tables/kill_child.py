@@ -13,8 +13,8 @@ if __name__ == "__main__":
         asyncio.run(collector.run(CollectorConfig(port=int(port), data_dir=Path(data_dir))))
     else:
         from cfa import process as server
+        from cfa.bulk import runner as lane
         from cfa.config import CfaConfig
-        from cfa.engine.counters import runner as lane
 
         lane.CHECKPOINT_SECONDS, lane.MAX_CHECKPOINT_TIME_FRACTION = 0.0, 1e9
         config = CfaConfig(port=int(port), data_dir=Path(data_dir), collector=more[0], counters_feed=more[0])

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
+from cfa.bulk import runner as lanes
+from cfa.bulk.source import Entry
 from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
-from cfa.engine.counters import runner as lanes
-from cfa.engine.counters.source import Entry
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import BlastRadius, Incident, IncidentEvidence
+from cfa.state.database import Commit, StateStore
 from tests.cfa.tables.feeding import BEGIN, Feeding
 from tests.cfa.tables.test_lane import TABLES, Collector, dying, live, outcome, story
 from tests.cfa.tables.test_operated import lines, told

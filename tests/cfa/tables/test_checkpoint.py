@@ -5,9 +5,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cfa.bulk import checkpoint
+from cfa.bulk.checkpoint import MANIFEST, CheckpointFolder
 from cfa.detectors.counters.counter_set import CounterSet
-from cfa.engine.counters import checkpoint
-from cfa.engine.counters.checkpoint import MANIFEST, CheckpointFolder
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Increments, Told
 from tests.cfa.tables.feeding import BEGIN, Feeding

@@ -12,16 +12,16 @@ import numpy as np
 import pytest
 
 from cfa.api.tables import TablesApi
+from cfa.bulk import runner as lanes
+from cfa.bulk.runner import CounterPipeline
+from cfa.bulk.source import Entry
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.views import table_view
-from cfa.engine.counters import runner as lanes
-from cfa.engine.counters.runner import CounterPipeline
-from cfa.engine.counters.source import Entry
-from cfa.engine.state.database import StateStore
 from cfa.feeds.port import FeedGap
+from cfa.state.database import StateStore
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Frame, Increments
 from tests.cfa.tables.feeding import BEGIN, Feeding

@@ -8,15 +8,15 @@ from typing import Any
 
 import pytest
 
+from cfa.bulk import runner as lanes
+from cfa.bulk.runner import CounterPipeline
+from cfa.bulk.source import Entry
 from cfa.config import CfaConfig
-from cfa.engine.counters import runner as lanes
-from cfa.engine.counters.runner import CounterPipeline
-from cfa.engine.counters.source import Entry
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
+from cfa.state.database import Commit, StateStore
 from cfa.statistics.objective import Objective
 from tests.cfa.tables.feeding import BEGIN
 from tests.cfa.tables.test_lane import Collector, committer_of, dying, live, outcome, story

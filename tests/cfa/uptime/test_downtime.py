@@ -5,7 +5,6 @@ import random
 import pytest
 
 from cfa.detectors.checks.downtime import MAX_STRETCHES, DowntimeMeter
-from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
@@ -13,6 +12,7 @@ from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.open_incidents import is_note
 from cfa.services.planned import PlannedWork, excluded_windows
 from cfa.services.reading import read_record
+from cfa.state.database import Commit, Snapshot, StateStore
 from cfa.statistics.spans import Stretch
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.series import CutOff

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from collector.audit.counters import audit_counters
 from collector.audit.report import Audit
+from collector.bulk.audit import audit_counters
 from tests.collector.bulk.frames import NOW, counts, names, open_store
 
 HOST = "az1-a"

@@ -11,10 +11,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from collector.bulk import queries as reading
 from collector.bulk.admission import AcceptedFrame, DuplicateFrame, RegisteredFrame
 from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ledger.file import LedgerError
-from collector.queries import counters as reading
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
 from tests.collector.bulk.frames import NOW, Totals, counts, expected, names, open_store, totals

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from cfa.engine.state.database import StateStore
+from cfa.state.database import StateStore
 from fivenines.cli import app
 from fivenines.config import load
 from fivenines.embedded import secrets

@@ -5,8 +5,8 @@ from contextlib import closing
 
 import pytest
 
-from collector.audit.counters import audit_counters
 from collector.audit.report import Audit
+from collector.bulk.audit import audit_counters
 from fivenines.backup import snapshot
 from fivenines.backup.layout import find_layout
 from fivenines.backup.scratch import PREFIX, scratch_folder

@@ -1,0 +1,130 @@
+"""Run one canary host's probes of DynamoDB tables: the scheduled ones, and the extra ones after a failure (shell).
+
+A *cell* is one recurring probe: a combination of endpoint, operation and connection type. A *tick* is one planned run of
+a cell. A tick that gives no usable result is recorded as *unobserved*, which is neither good nor bad.
+
+After a failure, two schedulers add probes. The *quarantine* repeats a probe that failed on this host. The *close watch*
+repeats a probe that failed in any zone.
+
+A collector can also request that this host repeat a probe that failed in another zone. Such a probe is a
+*confirmation*: it is evidence for alarms, but does not count towards availability. Close-watch probes are sent as
+confirmations too.
+"""
+
+import asyncio
+import itertools
+from collections.abc import Callable, Coroutine
+from time import monotonic
+from typing import Any
+
+from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.old_items import remove_old_items
+from canary.dynamodb.store import ProbedTable
+from canary.dynamodb.table_probes import TableProber
+from canary.schedule.extra_probes import Confirmation
+from canary.schedule.open_loop import OpenLoop
+from canary.schedule.plan import Cell, PartitionKey
+from canary.schedule.schedule import Tick, schedules_of
+
+REFRESH_SECONDS = 10.0
+QUARANTINE_POLL_SECONDS = 0.25
+WATCH_POLL_SECONDS = 0.1
+Spawn = Callable[[Coroutine[Any, Any, None]], object]
+
+
+class TableWorker:
+    """Runs the table probes of one canary host."""
+
+    def __init__(self, components: HostComponents) -> None:
+        self.components = components
+        self._quarantine_wakeup = asyncio.Event()
+        self._close_watch_wakeup = asyncio.Event()
+        self._extra_number = itertools.count()
+        self._prober_by_endpoint: dict[str, TableProber] = {}
+        """The prober of each endpoint's table, added once the table has partition keys to probe."""
+
+    async def run(self) -> None:
+        """Run until cancelled. The probes of a table start once its partition keys are chosen."""
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self._run_close_watch())
+            group.create_task(self._run_quarantine())
+            group.create_task(self._refresh())
+            for probed_table in self.components.tables:
+                group.create_task(self._run_table_probes(probed_table, group.create_task))
+                group.create_task(remove_old_items(self.components, probed_table))
+
+    def keys_of(self, endpoint: str) -> tuple[PartitionKey, ...]:
+        """Return the partition keys that are probed at an endpoint; none before probing has begun."""
+        prober = self._prober_by_endpoint.get(endpoint)
+        return prober.keys if prober else ()
+
+    def confirm(self, confirmation: Confirmation, now: float) -> None:
+        """Repeat a probe at once."""
+        if prober := self._prober_by_endpoint.get(confirmation.cell.endpoint):
+            probe = prober.prepare(Tick(confirmation.cell, next(self._extra_number), now), confirmation=confirmation)
+            if probe is not None:
+                prober.start(probe)
+
+    def watch_closely(self, cell: Cell, address: str | None, now: float) -> None:
+        """Add a cell that has failed in any zone to the close watch."""
+        self.components.close_watch.failed(cell, address, now)
+        self._close_watch_wakeup.set()
+
+    def close(self) -> None:
+        """Close the sockets that no task owns."""
+        self.components.pool.close()
+        self.components.resolver.close()
+
+    async def _run_table_probes(self, probed_table: ProbedTable, spawn: Spawn) -> None:
+        await probed_table.keys.planned.wait()
+        components, now = self.components, monotonic()
+        prober = TableProber(components, probed_table, spawn, self._quarantine_wakeup.set)
+        names = {endpoint.name for endpoint in probed_table.table.endpoints}
+        self._prober_by_endpoint |= dict.fromkeys(names, prober)
+        origin = now - components.clock.wall(now)
+        schedules = schedules_of(
+            components.config, components.host, len(components.all_hosts), names, origin=origin, start=now
+        )
+        try:
+            await OpenLoop(
+                schedules, prepare=prober.prepare, start=prober.start, missed=components.recorder.missed
+            ).run()
+        finally:
+            prober.evaluate_finished()
+
+    async def _refresh(self) -> None:
+        """Periodically re-resolve the addresses used for pooled attempts."""
+        client, config = self.components.client, self.components.config
+        while True:
+            await asyncio.sleep(REFRESH_SECONDS)
+            await asyncio.gather(*(client.refresh(endpoint, config.deadline_seconds) for endpoint in config.endpoints))
+
+    async def _run_quarantine(self) -> None:
+        """Start the quarantine's extra probes, sleeping while it is empty."""
+        quarantine = self.components.quarantine
+        while True:
+            if not len(quarantine):
+                self._quarantine_wakeup.clear()
+                await self._quarantine_wakeup.wait()
+            quarantine.retain_keys(
+                frozenset(key for probed_table in self.components.tables for key in probed_table.keys.keys)
+            )
+            now = monotonic()
+            for target in quarantine.due(now):
+                prober = self._prober_by_endpoint[target.cell.endpoint]
+                probe = prober.prepare(Tick(target.cell, next(self._extra_number), now), target)
+                if probe is not None:
+                    prober.start(probe)
+            await asyncio.sleep(QUARANTINE_POLL_SECONDS)
+
+    async def _run_close_watch(self) -> None:
+        """Start the close watch's extra probes, sleeping while it is empty."""
+        close_watch = self.components.close_watch
+        while True:
+            if not len(close_watch):
+                self._close_watch_wakeup.clear()
+                await self._close_watch_wakeup.wait()
+            now = monotonic()
+            for confirmation in close_watch.due(now):
+                self.confirm(confirmation, now)
+            await asyncio.sleep(WATCH_POLL_SECONDS)

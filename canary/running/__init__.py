@@ -1,0 +1,1 @@
+"""A running canary: its process, zones and hosts, and the worker that sends the probes of checks."""

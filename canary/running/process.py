@@ -1,0 +1,107 @@
+"""Build and run a canary process, which sends the probes of one availability zone (shell).
+
+The process runs several canary *hosts*. A host is not a machine but an independent sender of probes. Each host has its
+own connections, its own health check (the self-check) and its own queue of unsent results (the spool).
+
+This module adds the admin server to them. :mod:`canary.running.zone` runs the hosts, :mod:`canary.running.check_worker` and
+:mod:`canary.dynamodb.worker` send the probes, and :mod:`canary.reporting.reporter` delivers the results to a collector.
+"""
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Callable, Coroutine, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from prometheus_client import CollectorRegistry
+
+from canary.client.faults import Fault
+from canary.config import CanaryConfig
+from canary.dynamodb.store import renewed_secret
+from canary.reporting.confirmation_requests import ConfirmationSource
+from canary.reporting.metrics import Metrics
+from canary.reporting.own_report import build_report
+from canary.reporting.transport_setup import ResultTransport, Secret, build_result_transport, confirmation_sources
+from canary.running.admin import AdminServer
+from canary.running.host import Surroundings
+from canary.running.live_config import LiveConfig
+from canary.running.zone import Zone
+from canary.schedule.plan import Host, hosts
+from canary.self_check.selfcheck import serve_loopback
+from fivenines_core.io.process_metrics import VERSION
+from fivenines_core.wire.canary_report import CanaryReport
+
+logger = logging.getLogger("canary")
+
+
+@dataclass(frozen=True, slots=True)
+class Ports:
+    """The dependencies that a simulation replaces, with the real ones as defaults.
+
+    ``build_transport`` builds a host's link to the collectors. ``confirmations`` builds the listeners for a collector's
+    requests to repeat a probe that failed in another zone. ``serve`` runs the admin HTTP server. ``faults`` holds the
+    faults that a drill has injected, by id.
+    """
+
+    build_transport: Callable[[CanaryConfig, Host, str, Secret], ResultTransport] = build_result_transport
+    confirmations: Callable[[CanaryConfig, Secret], Sequence[ConfirmationSource]] = confirmation_sources
+    serve: Callable[[AdminServer, str, int, Callable[[], None]], Coroutine[Any, Any, None]] = AdminServer.run
+    faults: dict[str, Fault] = field(default_factory=dict)
+
+
+async def run(
+    config: CanaryConfig | LiveConfig, zone: str, ready: asyncio.Event | None = None, *, ports: Ports | None = None
+) -> None:
+    """Run the hosts of ``zone`` until cancelled. Raises ``ValueError`` or ``OSError`` for unusable settings.
+
+    They get only the checks and endpoints of their zone, and idle if there are none. They follow each change of a
+    :class:`LiveConfig` in place. ``ready`` is set once the partition keys to probe are known for every DynamoDB table,
+    and a collector has acknowledged a batch of results from every host.
+    """
+    live = config if isinstance(config, LiveConfig) else LiveConfig(config)
+    ports, metrics = ports or Ports(), Metrics(CollectorRegistry())
+    report: CanaryReport
+
+    def apply(changed: CanaryConfig) -> None:
+        nonlocal report
+        share = _share_of(changed, zone)
+        running.apply(share)
+        report = build_report(share, zone, VERSION)
+
+    loopback, loopback_port = await serve_loopback()
+    with contextlib.closing(loopback), live.followed_by(apply) as first:
+        config = _share_of(first, zone)
+        report = build_report(config, zone, VERSION)
+        surroundings = Surroundings(
+            all_hosts=hosts(config),
+            metrics=metrics,
+            report=lambda: report,
+            loopback_port=loopback_port,
+            build_transport=ports.build_transport,
+            confirmations=ports.confirmations,
+            faults=ports.faults,
+        )
+        with contextlib.closing(Zone(config, zone, surroundings)) as running:
+            names, listening = frozenset(host.host.name for host in running.hosts), asyncio.Event()
+            admin = AdminServer(ports.faults, names, metrics, config, running.not_ready_reason)
+            async with asyncio.TaskGroup() as group:
+                host, port = config.admin_host, config.admin_port(zone)
+                group.create_task(ports.serve(admin, host, port, listening.set))
+                await listening.wait()
+                logger.info("%s listens on %s:%d", zone, host, port)
+                group.create_task(running.run())
+                await running.wait_until_ready()
+                logger.info("%s is ready", zone)
+                if ready is not None:
+                    ready.set()
+
+
+def _share_of(config: CanaryConfig, zone: str) -> CanaryConfig:
+    """Return the settings with only the targets of ``zone``. Raises ``ValueError`` or ``OSError`` if they are unusable."""
+    if zone not in config.zones:
+        raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
+    if not config.collectors and config.jetstream is None:
+        raise ValueError("canary.collectors is empty: name at least one collector to report to")
+    renewed_secret(config.secret_access_key_file, "secret_access_key_file")  # report a missing file even if unused
+    return config.share_of(zone)

@@ -1,0 +1,1 @@
+"""The detector for jobs, which report each run with a ping."""

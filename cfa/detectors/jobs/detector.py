@@ -1,0 +1,224 @@
+"""Keep one incident open for each job that has missed a heartbeat or reported a failure (pure).
+
+Pings are not part of the feed, and the times here are those of the engine's own clock. :mod:`cfa.engine.pings` says
+how this state is made durable.
+"""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+import msgspec
+
+from cfa.detectors.jobs.runs import FAILED, UNFINISHED, JobFailure
+from cfa.detectors.jobs.state import Job, JobState, read_job_state
+from cfa.incidents.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
+from cfa.incidents.incident import (
+    FIGURES,
+    BlastRadius,
+    FailureExample,
+    Incident,
+    IncidentEvent,
+    JobRuns,
+    RecoveryEvidence,
+)
+from cfa.incidents.lifecycle import (
+    AlarmSignal,
+    Detection,
+    IncidentDetails,
+    append_event,
+    close_incident,
+    open_incident,
+    reopen_incident,
+    with_details,
+)
+from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.incidents.triage import Triage
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.ping import Ping
+
+RECOVERED = "recovered"
+NEXT_RUN_SECONDS = 3_600.0
+"""A page that was held back waits for the job's next run only if that is due within this time."""
+_SUMMARIES = {FAILED: "the job reported a failure", UNFINISHED: "the job started and did not finish"}
+
+
+class _StoredState(msgspec.Struct):
+    jobs: dict[str, Any] = {}
+    open: dict[str, Incident] = {}
+    closed: dict[str, Incident] = {}
+    listening_at: float = 0.0
+
+
+class JobDetector:
+    """The jobs by service, and each one's ``open`` or latest ``closed`` incident."""
+
+    def __init__(self, inventory: Inventory, triage: Triage) -> None:
+        self._inventory, self._triage = inventory, triage
+        services = sorted(
+            (service for service in inventory.services.values() if service.job),
+            key=lambda service: len(inventory.needed_by(service.name)),  # a cause must page before its effects
+        )
+        self._schedules = {service.name: service.job for service in services if service.job}
+        self.jobs: dict[str, Job] = {}
+        self.open: dict[str, Incident] = {}
+        self.closed: dict[str, Incident] = {}
+        self.listening_at = 0.0
+        """The latest time at which pings could be received."""
+
+    def resume(self, at: float) -> None:
+        """Record that no ping could be received since the last :meth:`evaluate`."""
+        for job in self.jobs.values():
+            job.record_downtime(min(self.listening_at, at), at)
+        self.listening_at = at
+
+    def receive(self, service: str, ping: Ping, at: float) -> list[IncidentEvent]:
+        """Apply a job's ping."""
+        self._job(service, at).receive(ping, at)
+        return self._follow(service, at)
+
+    def evaluate(self, at: float) -> list[IncidentEvent]:
+        """Check every deadline, and close the incidents of jobs that are no longer configured."""
+        self.listening_at = at
+        events = [self._close(name, NO_LONGER_WATCHED, at) for name in sorted(self.open.keys() - self._schedules)]
+        for name in self._schedules:
+            self._job(name, at).advance(at)
+            events += self._follow(name, at)
+        return events
+
+    def _job(self, service: str, at: float) -> Job:
+        if service not in self.jobs:
+            self.jobs[service] = Job(self._schedules[service], JobState(counted_from=at), self._inventory.time_zone)
+        return self.jobs[service]
+
+    def _follow(self, service: str, at: float) -> list[IncidentEvent]:
+        """Open, update or close a job's incident to match its state."""
+        failure, incident = self.jobs[service].failure, self.open.get(service)
+        if incident is None or incident.job is None:
+            return self._open(service, failure, at) if failure else []
+        returns = incident.job.returns
+        if failure is None:
+            return self._recover(service, incident, at) if returns else [self._close(service, RECOVERED, at)]
+        if returns:  # a success since the last failure has left the evidence of a recovery
+            since = failure.at if incident.recovery else returns.since
+            returns = returns.after(since, at - since)
+        if (incident.examples[0].at, incident.job.since) == (
+            failure.at,
+            failure.since,
+        ) and returns == incident.job.returns:
+            return []
+        details = self._details(service, failure, returns)
+        details["first_failure_at"] = incident.first_failure_at
+        updated = replace(with_details(incident, details), recovery=None)
+        event = IncidentEvent(incident=updated, event="updated", at=at, reason=FIGURES)
+        if returns and incident.job.returns and returns.lasting > incident.job.returns.lasting:
+            event = append_event(updated, "paged", at, STAYS_DOWN)
+        self.open[service] = event.incident
+        return [event]
+
+    def _recover(self, service: str, incident: Incident, at: float) -> list[IncidentEvent]:
+        """Keep the incident of a job that has returned open until its recovery has lasted."""
+        recovery = incident.recovery or RecoveryEvidence(
+            last_failure_at=at, quiet_seconds=RETURN_RECOVERY_SECONDS, successes=1
+        )
+        self.open[service] = replace(incident, recovery=recovery)
+        if at - recovery.last_failure_at >= RETURN_RECOVERY_SECONDS:
+            return [self._close(service, RECOVERED, at)]
+        return (
+            []
+            if incident.recovery
+            else [IncidentEvent(incident=self.open[service], event="updated", at=at, reason=FIGURES)]
+        )
+
+    def _is_return(self, service: str, at: float) -> bool:
+        """Return whether people heard of the job's recovery a short while ago."""
+        closed = self.closed.get(service)
+        if closed is None or closed.closed_reason != RECOVERED or at - (closed.closed_at or 0.0) > RETURN_SECONDS:
+            return False
+        status = self._triage.alert(closed.id)
+        return status is not None and (status.has_paged or bool(status.returns and not status.muted_by))
+
+    def _open(self, service: str, failure: JobFailure, at: float) -> list[IncidentEvent]:
+        if self._is_return(service, at):
+            details = self._details(service, failure, Returns(failure.at))
+            reopened = with_details(reopen_incident(self.closed.pop(service), at, failure.since), details, "page")
+            event = append_event(reopened, "reopened", at, RETURNED)
+            self.open[service] = event.incident
+            return [event]
+        detection = Detection(AlarmSignal.PAGE, failure.reason, at, self._details(service, failure), "job")
+        if service in self.closed and int(self.closed[service].opened_at) == int(at):  # ids count whole seconds
+            detection = replace(detection, key=f"job{self.jobs[service].state.pings}")
+        events = open_incident(detection)
+        self.open[service] = events[-1].incident
+        return events
+
+    def _close(self, service: str, reason: str, at: float) -> IncidentEvent:
+        event = close_incident(self.open.pop(service), at, reason)
+        self.closed[service] = event.incident
+        return event
+
+    def _details(self, service: str, failure: JobFailure, returns: Returns | None = None) -> IncidentDetails:
+        job = self.jobs[service]
+        example = FailureExample(
+            at=failure.at, host="", reason=failure.reason, endpoint=service, operation="", body=failure.output or None
+        )
+        return IncidentDetails(
+            scope={"service": service},
+            operations=("read",),
+            side="server",
+            first_failure_at=failure.since,
+            summary=f"{service}: {_SUMMARIES.get(failure.reason, 'the job has not pinged in time')}",
+            examples=(example,),
+            blast_radius=BlastRadius(tables=(service,)),
+            services=(service,),
+            cause=min(self._failing_needs(service), default=None),
+            job=JobRuns(
+                schedule=job.schedule.description,
+                last_ping_at=job.state.last_ping_at,
+                last_success_at=job.state.last_success_at,
+                since=failure.since,
+                exit_status=failure.exit_status,
+                note=failure.note,
+                returns=returns,
+            ),
+        )
+
+    def _failing_needs(self, service: str) -> set[str]:
+        """Return the services that ``service`` needs and that have an open page."""
+        needed = self._inventory.needed_by(service)
+        pages = [each for each in self._triage.incidents.values() if needed and each.incident.severity == "page"]
+        return needed & {page.incident.service_of(a) for page in pages for a in page.alerts if a.phase == "firing"}
+
+    def is_failing(self, incident: Incident, since: float) -> bool:
+        """Return whether a job still fails, after the chance to recover that it has had ``since`` then."""
+        job = self.jobs.get(incident.scope["service"])
+        if job is None or job.failure is None:
+            return False
+        if job.failure.at >= since:
+            return True
+        due_at = job.schedule.next_due(since)
+        return due_at - since > NEXT_RUN_SECONDS or self.listening_at >= due_at + job.schedule.grace_seconds
+
+    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
+        """Close an incident for an operator. There are no events if it is not one of this detector's."""
+        services = [name for name, incident in self.open.items() if incident.id == incident_id]
+        for name in self.jobs.keys() & services:
+            self.jobs[name].dismiss_failure(at)
+        return [self._close(name, reason, at) for name in services]
+
+    def state(self) -> _StoredState:
+        """Return the state to store in a snapshot."""
+        closed = {name: incident for name, incident in self.closed.items() if name in self._schedules}
+        return _StoredState({name: job.state for name, job in self.jobs.items()}, self.open, closed, self.listening_at)
+
+    def load(self, state: Any) -> None:
+        """Restore a decoded :meth:`state`."""
+        stored = msgspec.convert(state, _StoredState)
+        self.jobs, self.open, self.closed, self.listening_at = {}, stored.open, stored.closed, stored.listening_at
+        self.load_newer({name: read_job_state(job) for name, job in stored.jobs.items()})
+
+    def load_newer(self, states: Mapping[str, JobState]) -> None:
+        """Restore the states of configured jobs that include more pings than the current ones."""
+        for name, state in states.items():
+            if name in self._schedules and (name not in self.jobs or state.pings > self.jobs[name].state.pings):
+                self.jobs[name] = Job(self._schedules[name], state, self._inventory.time_zone)

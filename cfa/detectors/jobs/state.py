@@ -1,0 +1,297 @@
+"""Track one job that reports by heartbeat: its pings, its deadline, and whether it has failed (pure).
+
+A ping is expected within a *window* around the time at which it is due. If fivenines was off during a part of that
+window, the ping may have been lost, so the beat is *excused* and the job gets until its next one. A run that
+has started is never excused.
+"""
+
+from typing import Any, Literal, NamedTuple
+
+import msgspec
+
+from cfa.detectors.jobs.runs import (
+    END_MAY_BE_LOST,
+    FAILED,
+    LATE_START_SECONDS,
+    MAX_RUNS,
+    MISSED,
+    NEVER_PINGED,
+    NO_ID,
+    TOO_MANY_RUNS,
+    JobFailure,
+    Run,
+    Runs,
+)
+from cfa.detectors.jobs.tally import HALF_DAY_SECONDS, RunTally
+from cfa.incidents.incident import Span
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
+from fivenines_core.wire.ping import HOLD_SECONDS, Ping
+
+MAX_EXCUSED_PERIODS = 2.0
+"""Beats are no longer excused once fivenines has listened in vain for this many periods in total.
+
+A period runs from one ping, or excused beat, to the next deadline.
+"""
+MAX_CLOCK_STEP_SECONDS = 3 * 3_600.0
+"""Like cron, treat a larger step back as a correction of the clock, after which the schedule starts again."""
+MAX_HEALTHY_SPANS = 100
+MIN_CATCH_UP_SECONDS, MAX_CATCH_UP_SECONDS = 1.0, 5.0
+"""The pings that were held during a downtime get as long again to arrive, within these limits."""
+
+JobCondition = Literal["new", "waiting", "healthy", "running", "late", "failing"]
+
+
+class JobState(msgspec.Struct, kw_only=True):
+    """The stored state of a job.
+
+    * ``counted_from``: the next ping is the first that the schedule has after this time.
+    * ``is_reported``: the end of a run has set ``counted_from``, and not a missed or excused beat.
+    * ``failure``: the latest failure, until a run succeeds.
+    * ``catch_up_until``: no deadline is enforced before this time.
+    * ``off_seconds``: how long fivenines was off in the current period.
+    * ``off_until``: the end of the latest downtime in which the due ping may have been lost.
+    * ``listened_periods``: the sum of the parts of excused periods in which fivenines was listening.
+    * ``is_confirmed``: the last run succeeded, none hangs, and no beat has been excused since.
+    * ``healthy``: the stretches from one success to another without a failure or an excused beat.
+    """
+
+    counted_from: float
+    is_reported: bool = False
+    pings: int = 0
+    last_ping_at: float | None = None
+    last_end_at: float | None = None
+    last_success_at: float | None = None
+    last_run_seconds: float | None = None
+    runs: Runs = msgspec.field(default_factory=Runs)
+    failure: JobFailure | None = None
+    is_confirmed: bool = False
+    catch_up_until: float = 0.0
+    off_seconds: float = 0.0
+    off_until: float | None = None
+    listened_periods: float = 0.0
+    healthy: list[Span] = []
+    tally: RunTally = msgspec.field(default_factory=RunTally)
+
+
+def read_job_state(stored: dict[str, Any]) -> JobState:
+    """Return a decoded state. Snapshots up to version 12, and the rows beside them, hold a single run."""
+    state = msgspec.convert(stored, JobState)
+    if "runs" not in stored:
+        state.last_end_at, state.is_reported = state.last_success_at, state.counted_from == state.last_success_at
+        if started_at := stored.get("started_at"):
+            state.runs.open[stored["run_id"] or NO_ID] = Run(started_at=started_at, output=stored["output"])
+        elif output := stored.get("output"):
+            state.runs.logged[NO_ID] = output
+    return state
+
+
+class JobStatus(NamedTuple):
+    """A job as the API shows it. ``started_at`` is of its oldest open run; ``pages_at`` is None while it fails.
+
+    ``runs_on_time`` and ``runs`` count today and the 29 days before; they are None if no run is recorded.
+    """
+
+    state: JobCondition
+    schedule: str
+    grace_seconds: float
+    last_ping_at: float | None
+    last_success_at: float | None
+    last_run_seconds: float | None
+    started_at: float | None
+    next_due_at: float
+    pages_at: float | None
+    runs_on_time: int | None = None
+    runs: int | None = None
+
+
+class Job:
+    """The state machine of one job."""
+
+    def __init__(self, schedule: JobSchedule, state: JobState, time_zone: str) -> None:
+        self.schedule, self.state, state.tally.zone = schedule, state, time_zone
+        self.due_at = schedule.next_due(state.counted_from)
+
+    @property
+    def failure(self) -> JobFailure | None:
+        """The latest failure or, once a run has succeeded, another that still hangs."""
+        return self.state.failure or next(reversed(self.state.runs.hung.values()), None)
+
+    @property
+    def deadline(self) -> float:
+        """The time at which the job fails unless a run has ended."""
+        return min(self.due_at, self.state.runs.oldest_start or self.due_at) + self.schedule.grace_seconds
+
+    @property
+    def _window(self) -> Span:
+        """The time in which the due ping is expected. Without a fixed time, a faster run pings before it is due."""
+        grace, every = self.schedule.grace_seconds, self.schedule.every_seconds
+        early_seconds = min(grace, every) if every else EARLY_SECONDS if self._was_early else 0.0
+        return self.due_at - early_seconds, self.due_at + grace
+
+    @property
+    def _was_early(self) -> bool:
+        """True if the last run ended shortly before a cron time."""
+        return self.state.last_end_at is not None and self.schedule.is_early(self.state.last_end_at)
+
+    def receive(self, ping: Ping, at: float) -> None:
+        """Apply a ping."""
+        state = self.state
+        state.pings, state.last_ping_at = state.pings + 1, at
+        if ping.kind == "start":
+            if state.runs.start(ping.run_id or NO_ID, at):
+                state.tally.start(ping.run_id or NO_ID, at)
+            if len(state.runs.open) > MAX_RUNS:
+                self._time_out_oldest(at, TOO_MANY_RUNS)
+        elif ping.kind == "log":
+            state.runs.log(ping)
+        else:
+            self._end_run(ping, at)
+
+    def _end_run(self, ping: Ping, at: float) -> None:
+        state, run_id, is_repeat = self.state, self.state.runs.id_of(ping), self._is_repeat(ping, at)
+        started_at, output = state.runs.end(ping, at)
+        if started_at or not is_repeat:
+            state.tally.end(run_id, started_at or at, at, has_succeeded=ping.kind != "fail")
+        state.last_run_seconds = None if started_at is None else at - started_at
+        if ping.kind == "fail":
+            self._fail(JobFailure(reason=FAILED, at=at, since=at, exit_status=ping.exit_status, output=output))
+        elif state.failure and state.runs.precedes_failure(ping, started_at):
+            state.last_success_at = at
+        else:
+            state.failure, state.last_success_at, state.runs.failed_start = None, at, 0.0
+            self._recover(at)
+        if at < self.due_at and self._is_early_run(started_at or at):
+            self._count_from(self.due_at)
+        elif not at < state.counted_from <= at + EARLY_SECONDS:  # a further ping does not undo an early run
+            self._count_from(at)
+        state.last_end_at, state.is_reported, state.listened_periods = at, True, 0.0
+
+    def _is_repeat(self, ping: Ping, at: float) -> bool:
+        """Return whether an end without a start only repeats that of a run which has just ended."""
+        state = self.state
+        ended_at = state.runs.ended_at.get(ping.run_id) if ping.run_id else state.last_end_at
+        if ended_at is None or at - ended_at > LATE_START_SECONDS:
+            return False
+        has_same_outcome = (ping.kind == "fail") != (state.last_success_at == ended_at)
+        return bool(ping.run_id) or (has_same_outcome and at - state.tally.ended_at < self.due_at - at)
+
+    def _is_early_run(self, at: float) -> bool:
+        """Return whether a run that began ``at`` is the one that is due, and not a late or repeated previous one."""
+        schedule, last_end_at = self.schedule, self.state.last_end_at
+        if not schedule.is_early(at) or schedule.next_due(at) != self.due_at:
+            return False
+        if last_end_at is not None and at - last_end_at < self.due_at - at:
+            return False
+        is_previous_overdue = schedule.next_due(at - schedule.grace_seconds) == self.due_at
+        return self.state.is_reported or (is_previous_overdue and (last_end_at is None or self._was_early))
+
+    def _recover(self, at: float) -> None:
+        """Count the job as working, unless a run hangs. Call it only if the last run has succeeded."""
+        state = self.state
+        state.runs.forget_old_hangs(at)
+        if not state.runs.hung:
+            since = state.healthy.pop()[0] if state.is_confirmed else at
+            state.healthy, state.is_confirmed = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)], True
+
+    def record_downtime(self, start: float, end: float) -> None:
+        """Record a time in which no ping could be received. None is lost in a short one, as the console holds them."""
+        state, (opens_at, closes_at) = self.state, self._window
+        start = min(end, max(start, state.last_ping_at or start))
+        if max(closes_at, state.catch_up_until) <= start:  # only a shorter schedule does this; the past is not judged
+            self._count_from(end)
+        elif end - start > HOLD_SECONDS:
+            state.off_seconds += max(0.0, min(end, closes_at) - start)
+            state.off_until = end if end > opens_at and start < closes_at else state.off_until
+            for run in state.runs.open.values():
+                run.note = END_MAY_BE_LOST
+        caught_up_at = end + min(max(MIN_CATCH_UP_SECONDS, end - start), MAX_CATCH_UP_SECONDS)
+        if start < self.deadline <= caught_up_at:
+            state.catch_up_until = caught_up_at
+
+    def advance(self, at: float) -> None:
+        """Time out the runs and the beat whose deadlines have passed."""
+        state, runs, grace = self.state, self.state.runs, self.schedule.grace_seconds
+        if max(state.counted_from, state.last_ping_at or at) > at + MAX_CLOCK_STEP_SECONDS:
+            runs.set_back(at)
+            state.last_ping_at, state.last_end_at, state.catch_up_until = state.last_ping_at and at, None, 0.0
+            self._count_from(at)
+        is_catching_up = at < state.catch_up_until
+        while not is_catching_up and runs.oldest_start is not None and at >= runs.oldest_start + grace:
+            self._time_out_oldest(at)
+        if at >= self.due_at + grace and (state.off_until or not is_catching_up):
+            if not self._excuse():
+                self._miss_beat(at)
+            self._count_from(max(self.due_at, state.off_until or self.due_at))
+        if runs.hung and state.failure is None:
+            self._recover(at)
+
+    def _miss_beat(self, at: float) -> None:
+        state, next_due_at = self.state, self.schedule.next_due(self.due_at)
+        early_seconds = EARLY_SECONDS if self.schedule.cron else self.schedule.grace_seconds
+        state.tally.miss(self.due_at, list(state.runs.open), next_due_at - min(early_seconds, (next_due_at - at) / 2))
+        if state.failure is not None:  # an earlier failure says more than the silence that follows it
+            return
+        if state.runs.open:
+            self._time_out_oldest(at)
+        else:
+            self._fail(JobFailure(reason=MISSED if state.pings else NEVER_PINGED, at=at, since=self.due_at))
+
+    def _excuse(self) -> bool:
+        """Return whether the missed beat is excused, and count it against the limit."""
+        state, period_seconds = self.state, self._window[1] - self.state.counted_from
+        if state.off_until is None:
+            return False
+        state.listened_periods += max(0.0, 1.0 - state.off_seconds / period_seconds)
+        state.is_confirmed = False
+        return state.listened_periods < MAX_EXCUSED_PERIODS
+
+    def dismiss_failure(self, at: float) -> None:
+        """Forget the failure, because an operator has resolved it. The next run must succeed."""
+        if self.failure is not None:
+            self.state.failure, self.state.runs.hung, self.state.listened_periods = None, {}, 0.0
+            self._count_from(at)
+
+    def _time_out_oldest(self, at: float, note: str | None = None) -> None:
+        run_id, run = next(iter(self.state.runs.open.items()))
+        self.state.tally.time_out(run_id, run.started_at)
+        self._fail(self.state.runs.time_out_oldest(at, note))
+
+    def _fail(self, failure: JobFailure) -> None:
+        self.state.failure, self.state.is_confirmed = failure, False
+
+    def _count_from(self, at: float) -> None:
+        self.state.counted_from, self.state.off_seconds, self.state.off_until = at, 0.0, None
+        self.due_at, self.state.is_reported = self.schedule.next_due(at), False
+        self.state.tally.is_beat_counted = False
+
+    def healthy_spans(self, at: float) -> list[Span]:
+        """Return the times in which the job is known to have worked. The last one lasts until ``at`` if it still does."""
+        spans = self.state.healthy
+        return [*spans[:-1], (spans[-1][0], at)] if self.state.is_confirmed else spans
+
+    def status(self, at: float) -> JobStatus:
+        """Return the job's state and times."""
+        state = self.state
+        on_time, runs = state.tally.between(at - BUDGET_SECONDS + HALF_DAY_SECONDS, at + 1) or (None, None)
+        return JobStatus(
+            state=self._condition(at),
+            schedule=self.schedule.description,
+            grace_seconds=self.schedule.grace_seconds,
+            last_ping_at=state.last_ping_at,
+            last_success_at=state.last_success_at,
+            last_run_seconds=state.last_run_seconds,
+            started_at=state.runs.oldest_start,
+            next_due_at=self.due_at,
+            pages_at=None if self.failure else max(self.deadline, state.catch_up_until),
+            runs_on_time=on_time,
+            runs=runs,
+        )
+
+    def _condition(self, at: float) -> JobCondition:
+        state = self.state
+        if self.failure:
+            return "failing"
+        if not state.is_confirmed:
+            return "waiting" if state.pings else "new"
+        return "running" if state.runs.open else "late" if at > self.due_at else "healthy"

@@ -1,0 +1,124 @@
+"""Replicate the active alarm engine's database to the standby by polling its ``/v1/changes`` endpoint (shell)."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+
+import aiohttp
+import msgspec
+
+from cfa.config.destinations import Pair
+from cfa.feeds.collector_client import bearer_header
+from cfa.state.database import StateStore
+from cfa.state.replica_rows import Changes, ReplicaPosition
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.http_client import http_session
+
+logger = logging.getLogger("cfa.pair.follower")
+
+WAIT_SECONDS = 1.0
+MAX_RESPONSE_BYTES = 64 * 1024 * 1024
+MAX_COPY_BYTES = 1024 * 1024 * 1024
+
+
+class Follower:
+    """The standby's replication client. A full copy is applied atomically, so a partial one is never used."""
+
+    def __init__(self, pair: Pair, store: StateStore, *, monotonic: Callable[[], float] = time.monotonic) -> None:
+        self._pair = pair
+        self._store = store
+        self._monotonic = monotonic
+        tls = client_tls(pair.ca_file) if pair.ca_file else None
+        self._session = http_session(tls)
+        self._started_at = monotonic()
+        self.synced_at: float | None = None
+        """Monotonic time at which the peer last responded and had no changes left to send."""
+        self.problem: str | None = None
+
+    def ready_to_lead(self, timeout_seconds: float) -> bool:
+        """Return whether this engine has synced with its peer, or has waited long enough for it."""
+        return self.synced_at is not None or self._monotonic() - self._started_at > timeout_seconds
+
+    @property
+    def lag_seconds(self) -> float | None:
+        """Seconds since the last complete sync; None before the first."""
+        return None if self.synced_at is None else self._monotonic() - self.synced_at
+
+    async def run(self) -> None:
+        """Replicate until cancelled, retrying after errors."""
+        while True:
+            try:
+                await self.sync()
+                self.problem = None
+            except (TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError, ValueError) as error:
+                if self.problem is None:
+                    logger.warning("the other alarm engine does not answer: %s", error)
+                self.problem = str(error) or type(error).__name__
+                await asyncio.sleep(0.3)
+
+    async def sync(self) -> None:
+        """Fetch and apply the new changes, or a full copy if the peer's database is not the one replicated so far."""
+        position = await self._store.run(self._store.position)
+        changes = await self._fetch_changes(
+            position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0
+        )
+        newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
+        if not newer:
+            await asyncio.sleep(0.2)  # the peer has nothing newer
+        elif changes.store == position.source and position.seq >= changes.pruned:
+            await self._fetch_and_apply(changes, full_copy=False)
+        else:
+            logger.info("copying the other alarm engine's state")
+            await self._fetch_and_apply(
+                changes if not position.source else await self._fetch_changes(0, wait=0.0), full_copy=True
+            )
+        self.synced_at = self._monotonic()
+
+    async def _fetch_and_apply(self, changes: Changes, *, full_copy: bool) -> None:
+        """Fetch all remaining changes, then apply them in one transaction.
+
+        Applying only some could store a snapshot without the notifications that were committed with it.
+        """
+        rows, size = list(changes.rows), 0
+        while changes.rows and changes.rows[-1][0] < changes.newest:
+            changes = await self._fetch_changes(changes.rows[-1][0], wait=0.0)
+            rows += changes.rows
+            size += 1024 * len(changes.rows)
+            if size > MAX_COPY_BYTES:
+                raise ValueError("the other alarm engine's state is too large")
+        if rows or full_copy:
+            position = ReplicaPosition(
+                source=changes.store, seq=rows[-1][0] if rows else changes.newest, epoch=changes.epoch
+            )
+            await self._store.run(self._store.apply_changes, rows, position, full_copy=full_copy)
+
+    async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
+        url = f"{self._pair.peer.rstrip('/')}/v1/changes"
+        query = {"after": str(after), "wait": f"{wait:g}", "name": self._pair.name}
+        timeout = aiohttp.ClientTimeout(total=wait + 5.0, connect=1.0)
+        headers = bearer_header(self._pair.token_file)
+        async with self._session.get(
+            url, params=query, headers=headers, timeout=timeout, allow_redirects=False
+        ) as response:
+            body = (
+                await response.content.read(MAX_RESPONSE_BYTES)
+                if response.status != 200
+                else await _read_body(response)
+            )
+            if response.status != 200:
+                raise ValueError(f"HTTP {response.status} {body[:100].decode(errors='replace')}")
+            return msgspec.msgpack.decode(body, type=Changes)
+
+    async def close(self) -> None:
+        """Close the HTTP connections."""
+        await self._session.close()
+
+
+async def _read_body(response: aiohttp.ClientResponse) -> bytes:
+    body = bytearray()
+    async for chunk in response.content.iter_any():
+        body += chunk
+        if len(body) > MAX_RESPONSE_BYTES:
+            raise ValueError("the other alarm engine's answer is too large")
+    return bytes(body)

@@ -1,0 +1,339 @@
+"""The alarm engine's durable state in one SQLite file: feed cursor, incidents, outbox and snapshots (shell).
+
+The feed is the collector's ordered stream of results, and the cursor is the engine's position in it. The outbox holds
+the notifications to send.
+
+All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
+kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
+cursor. A job's ping cannot be read again, so its transaction is synced to the disk. While the file is
+full or damaged, :mod:`cfa.state.file` stands in for it.
+"""
+
+import asyncio
+import sqlite3
+import zlib
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import ParamSpec, Self, TypeVar
+
+import msgspec
+
+from cfa.detectors.checks.record import RETENTION_SECONDS, RecordedOutage
+from cfa.detectors.jobs.state import JobState
+from cfa.feeds.merging import FeedRun
+from cfa.incidents.actions import RecordedAction
+from cfa.incidents.counter_inputs import TableInputs
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification, PendingNotification
+from cfa.state.action_rows import SCHEMA as _ACTIONS
+from cfa.state.action_rows import ActionRows
+from cfa.state.file import StateFile
+from cfa.state.fire_drill_rows import FireDrillRows
+from cfa.state.job_rows import SCHEMA as _JOBS
+from cfa.state.job_rows import JobRows
+from cfa.state.outage_rows import create_outages, read_outages, save_outages
+from cfa.state.outbox_rows import OutboxRows
+from cfa.state.people_rows import SCHEMA as _PEOPLE
+from cfa.state.people_rows import PeopleRows
+from cfa.state.replica_rows import ReplicaRows
+from cfa.state.report_rows import ReportRows
+from cfa.state.salvage import UNREADABLE
+from cfa.state.table_rows import SCHEMA as _TABLES
+from cfa.state.table_rows import TableRows
+
+__all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
+
+ALL = -1
+"""The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
+SNAPSHOTS_KEPT = 3
+
+_SCHEMA = """
+CREATE TABLE IF NOT EXISTS meta (key TEXT PRIMARY KEY, value REAL NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS incidents (
+    id TEXT PRIMARY KEY, opened_at REAL NOT NULL, closed_at REAL, severity TEXT NOT NULL, changed_at REAL NOT NULL,
+    body BLOB NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS outbox (
+    number INTEGER PRIMARY KEY AUTOINCREMENT, incident TEXT NOT NULL, notify TEXT NOT NULL, n INTEGER NOT NULL,
+    destination TEXT NOT NULL, at REAL NOT NULL, created_at REAL NOT NULL, body BLOB NOT NULL,
+    attempts INTEGER NOT NULL DEFAULT 0, next_at REAL NOT NULL DEFAULT 0, delivered_at REAL, abandoned_at REAL,
+    last_error TEXT, origin TEXT, UNIQUE (incident, notify, n, destination));
+CREATE INDEX IF NOT EXISTS outbox_pending ON outbox (destination, number)
+    WHERE delivered_at IS NULL AND abandoned_at IS NULL;
+CREATE TABLE IF NOT EXISTS snapshots (
+    number INTEGER PRIMARY KEY AUTOINCREMENT, cursor INTEGER NOT NULL, received_at REAL NOT NULL,
+    judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
+CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
+CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
+PRAGMA user_version = 5;
+"""
+_LATER_INDEXES = """
+CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
+CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18));
+"""
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class Snapshot:
+    """The engine's complete state after the entry at ``cursor``, which was received at ``received_at``.
+
+    ``judgement`` is the serialised evaluator. ``answered`` lists the combinations of zone, endpoint, operation and
+    connection type that have responded to a probe.
+    """
+
+    cursor: int
+    received_at: float
+    judgement: bytes
+    answered: bytes
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Commit:
+    """The changes from one batch of feed entries or one timer tick, applied atomically.
+
+    ``incidents`` pairs each changed incident with the time of the change. With several collectors, ``runs`` records the
+    order in which their entries were merged, and the stored order after position ``forget_runs_after`` is discarded
+    first. ``tables`` holds the inputs that the pipeline for per-table request counters needs for a replay.
+    ``jobs`` holds the state of each job that has pinged. ``has_seen_restore`` is true once the snapshot includes a
+    restore (:meth:`StateStore.mark_restored`).
+    """
+
+    cursor: int = 0
+    received_at: float = 0.0
+    incidents: tuple[tuple[float, Incident], ...] = ()
+    notifications: tuple[Notification, ...] = ()
+    snapshot: Snapshot | None = None
+    runs: tuple[FeedRun, ...] = ()
+    forget_runs_after: int | None = None
+    actions: tuple[RecordedAction, ...] = ()
+    tables: TableInputs = field(default_factory=TableInputs)
+    jobs: Mapping[str, JobState] = field(default_factory=dict)
+    outages: tuple[RecordedOutage, ...] = ()
+    has_seen_restore: bool = False
+
+
+class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, ReportRows, PeopleRows, ReplicaRows):
+    """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
+
+    Its methods block; call them as ``await store.run(store.apply, …)``.
+    """
+
+    def __init__(self, path: Path) -> None:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
+        self._file = StateFile(path, _create_schema)
+        self._db = self._file.db
+
+    @property
+    def is_in_memory(self) -> bool:
+        """True while the file cannot be written, and a copy in memory stands in for it."""
+        return self._file.is_in_memory
+
+    @property
+    def repairs(self) -> int:
+        """The number of times that the database was damaged, and may have lost rows."""
+        return self._file.repairs
+
+    async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run one of this store's methods on its thread. If the file fails, it runs again on the copy in memory."""
+        return await asyncio.get_running_loop().run_in_executor(
+            self._thread, self._call, partial(work, *args, **kwargs)
+        )
+
+    def _call(self, work: Callable[[], T], retries: int = 2) -> T:
+        self._file.write_back()
+        self._db, repairs = self._file.db, self.repairs
+        try:
+            return work()
+        except UNREADABLE as error:
+            if not retries or not self._file.recover(error):
+                raise
+        self._db = self._file.db
+        if self.repairs > repairs:
+            self._resume_tracking()
+        return self._call(work, retries - 1)
+
+    def close(self) -> None:
+        """Wait for pending calls, then close the file."""
+        self._thread.shutdown(wait=True)
+        self._file.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def apply(self, commit: Commit, now: float) -> int:
+        """Write a commit and return the number of new notifications."""
+        if not commit.jobs:
+            return self._apply(commit, now)
+        self._db.execute("PRAGMA synchronous = FULL")
+        try:
+            return self._apply(commit, now)
+        finally:
+            self._db.execute("PRAGMA synchronous = NORMAL")
+
+    def _apply(self, commit: Commit, now: float) -> int:
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.executemany(
+                "INSERT INTO meta VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = MAX(value, excluded.value)",
+                [("cursor", commit.cursor), ("received_at", commit.received_at)],
+            )
+            for changed_at, incident in commit.incidents:
+                self._save_incident(changed_at, incident)
+            new = sum(self._save_notification(notification, now) for notification in commit.notifications)
+            self._save_merge_order(commit)
+            self._save_actions(commit.actions)
+            self._save_table_inputs(commit.tables)
+            self._save_jobs(commit.jobs)
+            save_outages(self._db, commit.outages)
+            if commit.has_seen_restore:
+                self._db.execute("DELETE FROM meta WHERE key = 'restore_unseen'")
+            if commit.snapshot is not None:
+                self._save_snapshot(commit.snapshot)
+        return new
+
+    def _save_merge_order(self, commit: Commit) -> None:
+        """Save the merge order of several feeds (:mod:`cfa.feeds.merging`), and drop rows that no snapshot needs."""
+        if commit.forget_runs_after is not None:
+            self._db.execute("DELETE FROM merged WHERE number > ?", (commit.forget_runs_after,))
+        rows = [(run.index, run.feed, run.cursor) for run in commit.runs]
+        self._db.executemany("INSERT OR REPLACE INTO merged VALUES (?, ?, ?)", rows)
+        if commit.snapshot is not None:
+            self._db.execute(
+                "DELETE FROM merged WHERE number < (SELECT MIN(cursor) FROM snapshots) AND number NOT IN (SELECT MAX(number) "
+                "FROM merged WHERE number <= (SELECT MIN(cursor) FROM snapshots) GROUP BY feed)"
+            )
+
+    def merge_order(self) -> list[FeedRun]:
+        """Return the merge order of the feeds since the oldest snapshot, and each feed's position at that time."""
+        return [FeedRun(*row) for row in self._db.execute("SELECT number, feed, cursor FROM merged ORDER BY number")]
+
+    def _save_incident(self, changed_at: float, incident: Incident) -> None:
+        row = (incident.id, incident.opened_at, incident.closed_at, incident.severity, changed_at)
+        self._db.execute(
+            "INSERT INTO incidents VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET opened_at = excluded.opened_at, "
+            "closed_at = excluded.closed_at, severity = excluded.severity, changed_at = excluded.changed_at, body = excluded.body",
+            (*row, msgspec.json.encode(incident)),
+        )
+
+    def _save_snapshot(self, snapshot: Snapshot) -> None:
+        self._db.execute(
+            "INSERT INTO snapshots (cursor, received_at, judgement, notices, answered) VALUES (?, ?, ?, x'', ?)",
+            (
+                snapshot.cursor,
+                snapshot.received_at,
+                zlib.compress(snapshot.judgement, level=1),  # the windows are repetitive and shrink to a tenth
+                snapshot.answered,
+            ),
+        )
+        self._db.execute(
+            "DELETE FROM snapshots WHERE number <= (SELECT MAX(number) FROM snapshots) - ?", (SNAPSHOTS_KEPT,)
+        )
+
+    def committed_cursor(self) -> int:
+        """Return the cursor of the newest entry whose effects are stored, or 0 before the first."""
+        return int(self.meta("cursor"))
+
+    def meta(self, key: str) -> float:
+        """Return a value of the ``meta`` table, or 0 if it has none."""
+        row = self._db.execute("SELECT value FROM meta WHERE key = ?", (key,)).fetchone()
+        return 0.0 if row is None else float(row[0])
+
+    def mark_restored(self, now: float) -> None:
+        """Record that this database came from a backup, and so lacks whatever happened since, such as a user's removal."""
+        self._end_all_access()
+        self._db.executemany("INSERT OR REPLACE INTO meta VALUES (?, ?)", [("restored_at", now), ("restore_unseen", 1)])
+
+    def forget_cursor(self) -> None:
+        """Drop the cursor and the snapshots, because the collector has a new database whose cursors start over."""
+        self._db.execute("DELETE FROM meta WHERE key = 'cursor'")
+        self._db.execute("DELETE FROM snapshots")
+        self._reset_action_positions()
+
+    def snapshots(self) -> list[Snapshot]:
+        """Return the stored snapshots, newest first, so that the caller can fall back on an older one."""
+        rows = self._db.execute("SELECT cursor, received_at, judgement, answered FROM snapshots ORDER BY number DESC")
+        return [Snapshot(cursor, at, _decompress(judgement), *rest) for cursor, at, judgement, *rest in rows]
+
+    def incidents(self, since: float = 0.0, until: float = 1e18, limit: int = 1000) -> list[Incident]:
+        """Return the incidents that were open at any time in ``[since, until)``, newest first, without fire drills."""
+        return self._select_incidents(
+            "opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)", until, since, limit=limit
+        )
+
+    def open_incidents(self) -> list[Incident]:
+        """Return all open incidents, newest first, without fire drills."""
+        return self._select_incidents("closed_at IS NULL", limit=ALL)
+
+    def incidents_after(self, after_id: str, since: float) -> list[Incident]:
+        """Return the next batch, in id order, of the incidents open at any time since ``since``. Omits fire drills."""
+        return self._select_incidents(
+            "id > ? AND (closed_at IS NULL OR closed_at >= ?)", after_id, since, limit=200, order="id"
+        )
+
+    def _select_incidents(
+        self, where: str, *values: float | str, limit: int, order: str = "opened_at DESC, id DESC"
+    ) -> list[Incident]:
+        query = f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
+        return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
+
+    def incident(self, incident_id: str) -> Incident | None:
+        """Return the incident with this id, or None."""
+        row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (incident_id,)).fetchone()
+        return None if row is None else msgspec.json.decode(row[0], type=Incident)
+
+    def notification(self, incident: str, notify: str, n: int, destination: str) -> Notification | None:
+        """Return one stored notification, or None."""
+        query = "SELECT body FROM outbox WHERE incident = ? AND notify = ? AND n = ? AND destination = ?"
+        row = self._db.execute(query, (incident, notify, n, destination)).fetchone()
+        return None if row is None else msgspec.json.decode(row[0], type=Notification)
+
+    def outages(self, since: float) -> list[RecordedOutage]:
+        """Return the services' outages that ended after ``since``."""
+        return read_outages(self._db, since)
+
+    def delete_expired(self, now: float) -> None:
+        """Delete the rows that are older than the retention period, and shrink the file."""
+        cutoff = (now - RETENTION_SECONDS,)
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.execute("DELETE FROM incidents WHERE closed_at < ?", cutoff)
+            self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
+            self._db.execute("DELETE FROM outages WHERE ended_at < ?", cutoff)
+            self._delete_actions_before(*cutoff)
+            self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
+            self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
+        self._file.shrink()
+
+    def has_missed_entries(self) -> bool:
+        """Return whether the statistics still lack results that had left the feed before the engine read them."""
+        return self._db.execute("SELECT 1 FROM meta WHERE key = 'missed'").fetchone() is not None
+
+    def set_missed_entries(self, *, has_missed: bool) -> None:
+        """Record the value of :meth:`has_missed_entries`."""
+        add, remove = "INSERT OR IGNORE INTO meta VALUES ('missed', 1)", "DELETE FROM meta WHERE key = 'missed'"
+        self._db.execute(add if has_missed else remove)
+
+
+def _create_schema(database: sqlite3.Connection) -> None:
+    database.executescript(_SCHEMA)
+    if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
+        database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
+    database.executescript(_LATER_INDEXES + _ACTIONS + _TABLES + _JOBS + _PEOPLE)
+    create_outages(database)
+
+
+def _decompress(data: bytes) -> bytes:
+    """Decompress a snapshot. Damaged data gives empty bytes, which the evaluator rejects."""
+    try:
+        return zlib.decompress(data)
+    except zlib.error:
+        return b""

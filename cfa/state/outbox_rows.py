@@ -1,0 +1,243 @@
+"""SQL for the outbox: the table of notifications, with one row per destination and its delivery status (shell).
+
+A ``trigger`` notification starts a page; ``update`` and ``resolve`` follow it. :mod:`cfa.delivery` sends the rows.
+"""
+
+import sqlite3
+from bisect import insort
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Any, get_args
+
+import msgspec
+
+from cfa.incidents.incident import CENTRE_CUT_OFF, TimelineEntry
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, NotificationKind, PendingNotification
+
+_IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
+_PENDING_COLUMNS = "number, created_at, attempts, next_at, body, last_error"
+_UNANSWERED = "no answer yet"
+_COUNT_ATTEMPT = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
+"""Counts an attempt, unless it was already counted when it was marked as unanswered."""
+
+
+class OutboxRows:
+    """Mixin of :class:`cfa.state.database.StateStore` for the outbox. Call it on the store's thread."""
+
+    _db: sqlite3.Connection
+
+    def _save_notification(self, notification: Notification, now: float) -> int:
+        identity = (notification.incident.id, notification.notify, notification.n, notification.destination)
+        is_new = self._db.execute(
+            "INSERT OR IGNORE INTO outbox (incident, notify, n, destination, at, created_at, body, origin) "
+            "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            (*identity, notification.at, now, msgspec.json.encode(notification), notification.origin),
+        ).rowcount
+        if is_new and notification.incident.closed_reason == CENTRE_CUT_OFF:
+            self._withdraw_before(notification, now)
+        return is_new
+
+    def _withdraw_before(self, ending: Notification, now: float) -> None:
+        """Abandon a false alarm's undelivered messages, so that only its ``ending`` is sent. Earlier episodes' stay."""
+        self._db.execute(
+            f"UPDATE outbox SET abandoned_at = ?, last_error = 'withdrawn: false alarm' WHERE {_IS_PENDING} "  # noqa: S608
+            "AND incident = ? AND destination = ? AND at >= ? AND number < last_insert_rowid()",
+            (now, ending.incident.id, ending.destination, ending.incident.opened_at),
+        )
+
+    def latest_notifications(self, incident: str, destinations: Sequence[str]) -> list[Notification]:
+        """Return each destination's latest notification about an incident, the newest last.
+
+        One that will never be delivered does not count, so what it said is owed again. ``destinations`` still exist.
+        One that waits has no address: it goes to its destination's name, whatever that stands for by then.
+        """
+        rows = self._db.execute(
+            "SELECT body, MAX(number), delivered_at FROM outbox WHERE incident = ? AND abandoned_at IS NULL AND (delivered_at IS NOT NULL "
+            "OR destination IN (SELECT value FROM json_each(?))) GROUP BY destination ORDER BY 2",
+            (incident, msgspec.json.encode(destinations).decode()),
+        )
+        latest = ((msgspec.json.decode(body, type=Notification), at) for body, _, at in rows)
+        return [each if delivered_at else replace(each, address="") for each, delivered_at in latest]
+
+    def notification_counts(self, incident: str) -> dict[str, Counter[str]]:
+        """Return the latest number of each kind of notification about an incident, by destination.
+
+        A restored database lacks the numbers that were used after its backup, so they go on from the restore's time.
+        """
+        rows = self._db.execute(
+            "SELECT destination, notify, MAX(n), (SELECT value FROM meta WHERE key = 'restored_at' AND value > "
+            "(SELECT MIN(created_at) FROM outbox WHERE incident = ?1)) FROM outbox WHERE incident = ?1 GROUP BY 1, 2",
+            (incident,),
+        )
+        counts: dict[str, Counter[str]] = {}
+        for destination, kind, n, restored_at in rows:
+            skipped = Counter(dict.fromkeys(get_args(NotificationKind), int(restored_at or 0)))
+            counts[destination] = counts.get(destination, skipped) | Counter({kind: n})
+        return counts
+
+    def waiting(self, destination: str, limit: int = 200) -> list[PendingNotification]:
+        """Return all pending notifications of up to ``limit`` incidents, those with a page first, in their order."""
+        rows = self._db.execute(
+            f"SELECT {_PENDING_COLUMNS} FROM outbox WHERE destination = ?1 AND {_IS_PENDING} AND incident IN "  # noqa: S608
+            f"(SELECT incident FROM outbox WHERE destination = ?1 AND {_IS_PENDING} GROUP BY incident "
+            "ORDER BY MAX(notify = 'resolve'), MAX(next_at), MIN(number) LIMIT ?2) ORDER BY number",
+            (destination, limit),
+        )
+        return [_decode_pending(row) for row in rows]
+
+    def mark_delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
+        """Mark notifications as accepted by their destination. ``remark`` records a problem despite the success."""
+        rows = [(now, remark, number) for number in ([numbers] if isinstance(numbers, int) else numbers)]
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.executemany(
+                f"UPDATE outbox SET {_COUNT_ATTEMPT}, delivered_at = ?, last_error = ? WHERE number = ?",  # noqa: S608
+                rows,
+            )
+
+    def mark_unanswered(self, numbers: Iterable[int]) -> None:
+        """Mark notifications as waiting for a slow destination's response rather than for a retry."""
+        self._db.executemany(
+            f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = '{_UNANSWERED}' WHERE number = ?",  # noqa: S608
+            [(number,) for number in numbers],
+        )
+
+    def mark_failed(
+        self, number: int, *, error: str, next_at: float, now: float, left: Notification | None = None
+    ) -> bool:
+        """Record a failed attempt, and return True if the notification is so old that it is now abandoned.
+
+        A page is never abandoned while its incident is open. ``left`` replaces the notification with the part of it that still has to be sent.
+        """
+        self._db.execute(
+            f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
+            "abandoned_at = CASE WHEN created_at < ? AND NOT (notify = 'trigger' AND incident IN (SELECT id FROM incidents "
+            "WHERE closed_at IS NULL)) THEN ? ELSE abandoned_at END WHERE number = ?",
+            (error[:500], next_at, left and msgspec.json.encode(left), now - ABANDON_AFTER_SECONDS, now, number),
+        )
+        row = self._db.execute("SELECT abandoned_at IS NOT NULL FROM outbox WHERE number = ?", (number,)).fetchone()
+        return bool(row and row[0])
+
+    def abandon_unknown(self, destinations: tuple[str, ...], now: float) -> int:
+        """Abandon the notifications for destinations that are no longer configured, and return their number."""
+        marks = ",".join("?" * len(destinations))
+        return self._db.execute(
+            "UPDATE outbox SET abandoned_at = ?, last_error = 'no longer configured' "  # noqa: S608 -- only marks are joined
+            f"WHERE {_IS_PENDING} AND destination NOT IN ({marks})",
+            (now, *destinations),
+        ).rowcount
+
+    def pending_counts(self) -> dict[str, int]:
+        """Return the number of pending notifications by destination."""
+        return dict(
+            self._db.execute(
+                f"SELECT destination, COUNT(*) FROM outbox WHERE {_IS_PENDING} GROUP BY destination"  # noqa: S608
+            ).fetchall()
+        )
+
+    def last_delivered(self, destination: str, since: float) -> list[Notification]:
+        """Return the last notification delivered to ``destination`` about each incident, unless it ended by ``since``.
+
+        One is left out if its address has since been notified under another name, as after a reload.
+        """
+        rows = self._db.execute(
+            "SELECT told.body, MAX(number), i.closed_at FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
+            "ON told.incident = i.id WHERE COALESCE(i.closed_at, 9e18) >= ? AND destination = ? "
+            "AND delivered_at IS NOT NULL GROUP BY told.incident",
+            (since, destination),
+        )
+        latest = [(msgspec.json.decode(body, type=Notification), *others) for body, *others in rows]
+        return [
+            each
+            for each, number, closed_at in latest
+            if (each.at >= since if each.is_end else closed_at is None) and not self._is_superseded(each, number)
+        ]
+
+    def _is_superseded(self, notification: Notification, number: int) -> bool:
+        later = self._db.execute(
+            "SELECT 1 FROM outbox WHERE incident = ? AND number > ? AND destination != ? "
+            "AND json_extract(CAST(body AS TEXT), '$.address') = ?",
+            (notification.incident.id, number, notification.destination, notification.address or None),
+        )
+        return later.fetchone() is not None
+
+    def with_deliveries(self, incidents: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+        """Add to each incident's JSON its escalations and fallbacks, on the timeline, and the field ``told``.
+
+        That has its destinations other than the log, each with the time of the first delivery or None.
+        """
+        names = (msgspec.json.encode([incident["id"] for incident in incidents]).decode(),)
+        selected = "FROM outbox WHERE destination != 'log' AND incident IN (SELECT value FROM json_each(?))"
+        by_id = {each["id"]: {**each, "told": {}, "timeline": list(each["timeline"])} for each in incidents}
+        told = f"SELECT incident, destination, MIN(delivered_at) {selected} GROUP BY 1, 2 ORDER BY MIN(number)"
+        for name, destination, at in self._db.execute(told, names):
+            by_id[name]["told"][destination] = at
+        detours = f"SELECT incident, destination, at, origin {selected} AND origin IN ('escalation', 'fallback')"
+        for name, destination, at, origin in self._db.execute(detours, names):
+            entry = TimelineEntry(at=at, event="updated", severity="page", reason=origin, note=f"sent to {destination}")
+            insort(by_id[name]["timeline"], msgspec.to_builtins(entry), key=lambda each: each["at"])
+        return list(by_id.values())
+
+    def last_delivery_times(self, kind: NotificationKind | None = None) -> dict[str, float]:
+        """Return the time of each destination's last successful delivery, of any kind or of this one."""
+        rows = self._db.execute(
+            "SELECT destination, MAX(delivered_at) FROM outbox "
+            "WHERE delivered_at IS NOT NULL AND notify = COALESCE(?, notify) GROUP BY destination",
+            (kind,),
+        )
+        return dict(rows.fetchall())
+
+    def times_to_page(self, since: float, until: float = 1e18, limit: int = 1000) -> list[float]:
+        """Return the seconds from first failure to first delivered page of availability incidents, newest first.
+
+        Delivery to the log counts only if no other destination got the page.
+        """
+        rows = self._db.execute(
+            "SELECT body, MIN(CASE WHEN destination = 'log' THEN NULL ELSE delivered_at END), MIN(delivered_at) FROM outbox "
+            "WHERE notify = 'trigger' AND n = 1 AND delivered_at IS NOT NULL AND created_at >= ? AND created_at < ? "
+            "GROUP BY incident ORDER BY number DESC LIMIT ?",
+            (since, until, limit),
+        ).fetchall()
+        notifications = [
+            (msgspec.json.decode(body, type=Notification), first or logged) for body, first, logged in rows
+        ]
+        return [
+            at - notification.incident.first_failure_at
+            for notification, at in notifications
+            if notification.incident.category == "availability"
+        ]
+
+    def pages(self, since: float, limit: int = 1000) -> list[dict[str, Any]]:
+        """Return the sent and pending pages for ``GET /v1/pages``, newest first, without tickets and fire drills."""
+        rows = self._db.execute(
+            "SELECT incident, notify, n, destination, at, created_at, delivered_at, attempts, last_error, abandoned_at "
+            "FROM outbox WHERE notify != 'ticket' AND created_at >= ? AND incident NOT LIKE 't-%' ORDER BY number DESC LIMIT ?",
+            (since, limit),
+        )
+        names = ("incident", "event", "n", "destination", "at", "created_at", "delivered_at", "attempts", "last_error")
+        return [
+            {**dict(zip(names, row, strict=False)), "severity": "page", "abandoned": row[-1] is not None}
+            for row in rows
+        ]
+
+    def pages_by_event(self) -> dict[str, int]:
+        """Count the notifications of each kind that were planned for the log, which gets every page once."""
+        return dict(
+            self._db.execute(
+                "SELECT notify, COUNT(*) FROM outbox WHERE destination = 'log' AND incident NOT LIKE 't-%' GROUP BY notify"
+            ).fetchall()
+        )
+
+
+def _decode_pending(row: tuple[Any, ...]) -> PendingNotification:
+    number, created_at, attempts, next_at, body, error = row
+    notification = msgspec.json.decode(body, type=Notification)
+    return PendingNotification(
+        number=number,
+        created_at=created_at,
+        attempts=attempts,
+        next_at=next_at,
+        last_error=error or "",
+        notification=notification,
+    )

@@ -1,0 +1,237 @@
+"""HTTP routes for bulk counters: request counts of up to millions of series, sent as binary columns (shell).
+
+The counters' writer is opened, and its libraries are imported, on first use.
+
+* ``POST /v1/counters``: one frame of :mod:`fivenines_core.wire.column_batch` → 200 ``{"status": "accepted" |
+  "duplicate" | "registered"}`` once it is durable; 409 ``unknown_series`` with ``ranges`` of numbers to register first;
+  other rejections as in :mod:`collector.bulk.rejections`.
+* ``GET /v1/counters/feed?after=CURSOR&wait=SECONDS`` → the accepted frames, concatenated, oldest first; 204 if there
+  are none, 410 if ``after`` is no longer kept or was never reached.
+* ``GET /v1/counters/series?first=ID&limit=N`` → one names frame with the collector's series ids (from 0, without gaps).
+* ``GET /v1/counters/intervals?start&end&table`` → JSON rows in the format of ``/v1/intervals``.
+* ``GET /v1/counters/senders`` → the known senders, as JSON.
+* ``GET /v1/counters/totals?start&end`` → every table's sum over the span, in the format of ``/v1/totals``.
+"""
+
+import asyncio
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from aiohttp import web
+from aiohttp.typedefs import Handler
+from prometheus_client import CollectorRegistry
+
+from collector.api import parameters as query
+from collector.api.http import make_expect_handler
+from collector.api.parameters import QueryError
+from collector.bulk.metrics import BulkMetrics
+from collector.bulk.rejections import STATUS, BulkRejectedError, BulkRejectionReason
+from collector.config import CollectorConfig
+from collector.ingest.batch import RejectedError
+from collector.ingest.body import BodyReader, reject_compressed
+from fivenines_core.io.responses import json_response
+
+if TYPE_CHECKING:
+    from collector.bulk.writer import CounterWriter
+
+MAX_BODY_BYTES = 16 * 1024 * 1024
+ARRIVING_BYTES_MAX = 128 * 1024 * 1024
+FEED_BYTES = 16 * 1024 * 1024
+WAIT_SECONDS_MAX = 60.0
+SPAN_SECONDS_MAX = 86400.0
+"""The longest span of one query for a table's intervals; each sealed interval costs a few milliseconds."""
+BODY_BYTES_PER_SECOND_MIN = 256 * 1024
+"""The slowest upload allowed on top of the usual timeout; a slower client is only holding a connection open."""
+
+
+def _frames_response(body: bytes) -> web.Response:
+    return web.Response(body=body, status=200 if body else 204, content_type="application/octet-stream")
+
+
+class CountersApi:
+    """Handlers of the ``/v1/counters`` routes, and owner of the counters' writer."""
+
+    def __init__(self, config: CollectorConfig, registry: CollectorRegistry, clock: Callable[[], float]) -> None:
+        self._config, self._clock = config, clock
+        self._metrics = BulkMetrics(registry)
+        self._writer: CounterWriter | None = None
+        self._opening = asyncio.Lock()
+        self._opened = asyncio.Event()
+        # The feed has its own thread, so that a long query does not delay the alarm engine.
+        self._feed_thread = ThreadPoolExecutor(1, thread_name_prefix="counters-feed")
+        self._query_thread = ThreadPoolExecutor(1, thread_name_prefix="counters-query")
+        self._totals_thread = ThreadPoolExecutor(1, thread_name_prefix="counters-totals")
+        self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
+
+    def add_routes(self, router: web.UrlDispatcher, *, may_write: Callable[[web.Request], bool]) -> None:
+        """Register the routes; ``may_write`` returns whether a request has the write token."""
+        router.add_post(
+            "/v1/counters",
+            self._handle_rejections(self._post),
+            expect_handler=make_expect_handler(MAX_BODY_BYTES, may_write),
+        )
+        router.add_get("/v1/counters/feed", self._get_feed)
+        router.add_get("/v1/counters/series", self._get_series)
+        router.add_get("/v1/counters/intervals", self._get_intervals)
+        router.add_get("/v1/counters/totals", self._get_totals)
+        router.add_get("/v1/counters/senders", self._get_senders)
+
+    # --- the writer -----------------------------------------------------------------------------------------------------------------
+
+    async def start(self) -> None:
+        """Open the writer now if an earlier process run left counters on disk.
+
+        Raises :class:`collector.ledger.file.LedgerError` if they are damaged.
+        """
+        if self._folder.exists():
+            await self.get_writer()
+
+    async def run(self) -> None:
+        """Wait until the writer is opened, then run its housekeeping until cancelled."""
+        await self._opened.wait()
+        await (await self.get_writer()).run_housekeeping()
+
+    async def close(self) -> None:
+        """Stop the query threads, finish the pending writes and close the writer."""
+        for threads in (self._feed_thread, self._query_thread, self._totals_thread):
+            await asyncio.to_thread(threads.shutdown, wait=True, cancel_futures=True)
+        if self._writer is not None:
+            await self._writer.close()
+
+    @property
+    def _folder(self) -> Path:
+        return self._config.data_dir / "counters"
+
+    async def get_writer(self) -> "CounterWriter":
+        """Return the writer, opening it on first use."""
+        async with self._opening:
+            if self._writer is None:
+                self._writer = await self._open()
+                self._opened.set()
+        return self._writer
+
+    async def _open(self) -> "CounterWriter":
+        from collector.bulk.writer import CounterSettings, CounterWriter  # noqa: PLC0415 (a collector without counters need not load numpy)
+
+        config = self._config
+        settings = CounterSettings(
+            seal_after_seconds=config.seal_after_seconds,
+            late_seconds=config.late_seconds,
+            interval_retention_seconds=config.interval_retention_seconds,
+            feed_bytes=config.counters_feed_bytes,
+            series_max=config.counters_series_max,
+        )
+        writer = await CounterWriter.open(self._folder, settings, clock=self._clock)
+        writer.status.on_commit = lambda seconds, _: self._metrics.commit_seconds.observe(seconds)
+        writer.status.on_sealed = lambda version: self._metrics.sealed.labels(
+            "first" if version == 1 else "reopened"
+        ).inc()
+        self._metrics.watch(writer)
+        return writer
+
+    # --- ingestion ----------------------------------------------------------------------------------------------------
+
+    def _handle_rejections(self, handler: Handler) -> Handler:
+        async def wrapped(request: web.Request) -> web.StreamResponse:
+            try:
+                return await handler(request)
+            except (BulkRejectedError, RejectedError) as rejection:
+                reason = BulkRejectionReason(rejection.reason.value)
+                self._metrics.count_rejection(reason)
+                extra = rejection.more if isinstance(rejection, BulkRejectedError) else {}
+                body = {"error": reason.value, "detail": rejection.detail, **extra}
+                response = json_response(body, STATUS.get(reason, 422))
+                if not request.content.at_eof():
+                    response.force_close()  # its body was not read, and will not be
+                return response
+
+        return wrapped
+
+    async def _post(self, request: web.Request) -> web.StreamResponse:
+        reject_compressed(request)
+        timeout = self._config.request_seconds + (request.content_length or 0) / BODY_BYTES_PER_SECOND_MIN
+        body = await self._body_reader.read(request, timeout)
+        decision = await (await self.get_writer()).submit(body)
+        from collector.bulk.admission import AcceptedFrame, RegisteredFrame  # noqa: PLC0415 (loaded with the writer)
+
+        if isinstance(decision, AcceptedFrame):
+            self._metrics.samples.inc(decision.samples)
+            return self._acknowledge("accepted")
+        if isinstance(decision, RegisteredFrame):
+            return self._acknowledge("registered", added=decision.added)
+        return self._acknowledge("duplicate")
+
+    def _acknowledge(self, status: str, **extra: int) -> web.Response:
+        self._metrics.bodies.labels(status).inc()
+        return json_response({"status": status, **extra})
+
+    # --- queries ------------------------------------------------------------------------------------------------------
+
+    async def _get_feed(self, request: web.Request) -> web.StreamResponse:
+        after, wait = query.parse_counters_feed(request.query, WAIT_SECONDS_MAX)
+        writer = await self.get_writer()
+        if after > writer.status.newest:
+            return self._gone_response(writer, "this log has not come so far: it is another one")
+        if wait:
+            try:
+                async with asyncio.timeout(wait):
+                    await writer.wait_for_entry(after)
+            except TimeoutError:
+                pass
+        newest = writer.status.newest
+        try:
+            body = await self._run_in(self._feed_thread, lambda: writer.store.log.read(after, FEED_BYTES))
+        except FileNotFoundError:
+            return self._gone_response(writer, "older entries are not kept any more")
+        oldest = writer.store.log.oldest()
+        if after < newest and (oldest is None or after < oldest - 1):
+            return self._gone_response(writer, "older entries are not kept any more")
+        return _frames_response(body)
+
+    def _gone_response(self, writer: "CounterWriter", detail: str) -> web.Response:
+        oldest = writer.store.log.oldest()
+        return json_response(
+            {"error": "gone", "detail": f"after: {detail}", "oldest": oldest or writer.status.newest + 1}, status=410
+        )
+
+    async def _get_series(self, request: web.Request) -> web.StreamResponse:
+        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
+
+        first, limit = query.parse_counters_page(request.query, reading.PAGE_MAX)
+        writer = await self.get_writer()
+        return _frames_response(
+            await self._run_in(self._query_thread, lambda: reading.encode_series_page(writer.store, first, limit))
+        )
+
+    async def _get_intervals(self, request: web.Request) -> web.StreamResponse:
+        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
+
+        span, table = query.parse_counters_intervals(request.query)
+        if span.end - span.start > SPAN_SECONDS_MAX:
+            raise QueryError(f"end: at most {SPAN_SECONDS_MAX:.0f} s after start here")
+        writer = await self.get_writer()
+        return json_response(
+            await self._run_in(
+                self._query_thread, lambda: reading.read_intervals(writer.store, span.start, span.end, table)
+            )
+        )
+
+    async def _get_totals(self, request: web.Request) -> web.StreamResponse:
+        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
+
+        span, writer = query.parse_span(request.query), await self.get_writer()
+        body = await self._run_in(
+            self._totals_thread, lambda: reading.read_totals(writer.store, span.start, span.end).encode()
+        )
+        return web.Response(body=body, content_type="application/json")
+
+    async def _get_senders(self, _request: web.Request) -> web.StreamResponse:
+        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
+
+        writer = await self.get_writer()
+        return json_response(await self._run_in(self._query_thread, lambda: reading.list_senders(writer.store)))
+
+    async def _run_in(self, threads: ThreadPoolExecutor, work: Callable[[], Any]) -> Any:
+        return await asyncio.get_running_loop().run_in_executor(threads, work)

@@ -1,0 +1,1 @@
+"""The optional intake of results from NATS JetStream."""

@@ -1,0 +1,1 @@
+"""Checks of the store's invariants, for drills and simulations."""

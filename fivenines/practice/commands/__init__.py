@@ -1,0 +1,1 @@
+"""The commands of the demo, the drills and the bundled store."""

@@ -1,0 +1,57 @@
+"""The command ``fivenines demo``: run the bundled store and its monitoring on this machine (shell)."""
+
+import asyncio
+
+import typer
+
+from fivenines.commands.foreground import make_reloader, print_progress, run_in_foreground
+from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
+from fivenines.embedded.preflight import StartupConflict, check_demo_folder
+from fivenines.embedded.reloading import Reloader
+from fivenines.practice.demo.stack import Stack, StackFailed
+from fivenines.practice.demo.stack_reload import reloadable_stack
+
+SERVICES_CONFIGURED_MESSAGE = (
+    "fivenines.yaml names services of your own, and their figures are kept here. "
+    "Drills and faults are for the bundled store: start `fivenines demo` in an empty folder, and run them there."
+)
+
+
+def demo(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: QuietOption = False) -> None:
+    """Run a demo database and monitor it, to try out drills.
+
+    Starts the bundled DynamoDB-compatible store on this machine, with canaries, collector, alarm engine and console.
+    Ctrl-C stops everything.
+
+    Example: fivenines demo
+    """
+    reloader = make_reloader(config, state_dir)
+    loaded = reloader.config
+    if loaded.services:
+        fail(f"fivenines demo: {SERVICES_CONFIGURED_MESSAGE}")
+    run_demo(reloader, "demo", quiet=quiet)
+
+
+def run_demo(reloader: Reloader, command: str, *, quiet: bool) -> None:
+    """Run the bundled store and its monitoring until Ctrl-C. Errors name the ``command`` that was typed."""
+    try:
+        check_demo_folder(reloader.config)  # before anything is written, also for several regions
+        asyncio.run(
+            run_in_foreground(reloadable_stack(reloader, print_progress), _print_welcome, reloader, quiet=quiet)
+        )
+    except (StartupConflict, StackFailed) as error:
+        fail(f"fivenines {command}: {error}")
+    except ExceptionGroup as group:
+        fail(f"fivenines {command}: {first_cause(group)}")
+    except KeyboardInterrupt:
+        raise typer.Exit from None
+
+
+def _print_welcome(stack: Stack) -> None:
+    consoles = [f"{name} {url}" for name, url in stack.config.console.regions.items()]
+    drill = "region-power-off" if len(consoles) > 1 else "zone-power-off"
+    typer.echo(f"\n  Console   {' · '.join(consoles) or stack.state()['console']}")
+    typer.echo(f"  Next      fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
+    typer.echo("  Look      fivenines status · fivenines incidents · fivenines endpoints")
+    typer.echo(f"  Logs      {stack.config.state_dir / 'logs'}")
+    typer.echo("  Stop      Ctrl-C\n")

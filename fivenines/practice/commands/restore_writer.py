@@ -1,0 +1,230 @@
+"""Write a table that was restored from backup into a running database, through the DynamoDB API (shell).
+
+This is the last step of ``fivenines cluster restore``. It creates the table with temporarily raised write limits,
+writes the items in batches, and then lowers the limits to their original values.
+"""
+
+import asyncio
+import hashlib
+import itertools
+import json
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+import aiohttp
+from msgspec.structs import replace
+
+from canary.dynamodb.signature import CONTENT_TYPE, Signer
+from cluster.api.model import index_definitions, key_schemas
+from cluster.api.model.attributes import index_key_problem, key_attributes
+from cluster.api.model.capacity import write_units
+from cluster.archive.restore import Restored
+from cluster.contract.store import Index, Item, Table
+from fivenines.commands.times import parse_time
+from fivenines_core.io.http_client import http_session
+
+BATCH_ITEMS = 25
+BATCH_BYTES = 4 * 1024 * 1024
+IN_FLIGHT = 8
+ATTEMPTS = 20
+PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.05, 2.0
+ACTIVE_SECONDS = 60.0
+FILL_UNITS = 4000
+"""The write capacity of a table and its indexes during the restore."""
+SMALL_TABLE_SECONDS = 60
+"""The write capacity is not raised if it can fill the table within this time, because burst capacity is enough."""
+_RETRYABLE_ERRORS = ("ProvisionedThroughputExceeded", "Throttling", "RequestLimitExceeded")
+
+
+class RestoreFailed(Exception):
+    """The store rejected a request or did not complete it; the message names what failed."""
+
+
+def parse_restore_time(text: str) -> float | None:
+    """Parse a time like ``2026-11-24T12:00:00Z`` to epoch seconds, or ``latest`` to None; may raise ValueError."""
+    try:
+        return None if text == "latest" else parse_time(text, zone=None)
+    except ValueError:
+        raise ValueError(f"'{text}' is not a time; write it like 2026-11-24T12:00:00Z, or latest") from None
+
+
+class StoreWriter:
+    """A DynamoDB API client for one endpoint that retries with exponential backoff."""
+
+    def __init__(self, endpoint: str, session: aiohttp.ClientSession, signer: Signer) -> None:
+        self._url, self._session, self._signer = endpoint.rstrip("/"), session, signer
+
+    async def call(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
+        """Call an operation, retrying while the store is throttling or unavailable; raise :class:`RestoreFailed`."""
+        body = json.dumps(parameters).encode()
+        pause = PAUSE_SECONDS
+        for _ in range(ATTEMPTS):
+            status, response = await self._attempt(operation, body)
+            if status == 200:
+                return response
+            kind = str(response.get("__type", "")).rpartition("#")[2]
+            if status < 500 and not kind.startswith(_RETRYABLE_ERRORS):
+                raise RestoreFailed(f"{operation}: {kind} {response.get('message', '')}".strip())
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+        raise RestoreFailed(f"{operation}: the store at {self._url} did not take it in {ATTEMPTS} attempts")
+
+    async def _attempt(self, operation: str, body: bytes) -> tuple[int, dict[str, Any]]:
+        target = f"DynamoDB_20120810.{operation}"
+        host = self._url.partition("://")[2]
+        date, authorization = self._signer.sign(
+            host=host, target=target, body_sha256=hashlib.sha256(body).hexdigest(), at=time.time()
+        )
+        headers = {
+            "Content-Type": CONTENT_TYPE,
+            "X-Amz-Target": target,
+            "X-Amz-Date": date,
+            "Authorization": authorization,
+        }
+        try:
+            async with self._session.post(f"{self._url}/", data=body, headers=headers) as response:
+                return response.status, await response.json(content_type=None)
+        except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
+            return 503, {}
+
+    async def create(self, table: Table, name: str) -> None:
+        """Create the table ``name`` with the definition of ``table``, and wait until it is active."""
+        request: dict[str, Any] = {
+            "TableName": name,
+            "AttributeDefinitions": key_schemas.attribute_definitions(table),
+            "KeySchema": key_schemas.key_schema(key_attributes(table)),
+            **index_definitions.listed(table),
+            "BillingMode": table.billing_mode,
+        }
+        if table.billing_mode == "PROVISIONED":
+            request |= _throughput(table)
+        await self.call("CreateTable", request)
+        await self._wait_until_active(name)
+
+    async def lower_limits(self, raised_table: Table, table: Table, name: str) -> None:
+        """Reset the write limits of the table ``name``, which was created with raised limits, to those of ``table``."""
+        request = _throughput(table) if raised_table.write_units != table.write_units else {}
+        if raised := [index for index in table.indexes if index not in raised_table.indexes]:
+            request[index_definitions.UPDATES] = [{"Update": {"IndexName": i.name, **_throughput(i)}} for i in raised]
+        if request:
+            await self.call("UpdateTable", {"TableName": name, **request})
+            await self._wait_until_active(name)
+
+    async def add_index(self, table: Table, name: str, index: Index) -> None:
+        """Add one of ``table``'s global indexes to the table ``name``, which starts its backfill."""
+        request = {
+            "TableName": name,
+            "AttributeDefinitions": key_schemas.attribute_definitions(replace(table, indexes=(index,))),
+            index_definitions.UPDATES: [{"Create": index_definitions.definition(index)}],
+        }
+        await self.call("UpdateTable", request)
+        await self._wait_until_active(name)
+
+    async def _wait_until_active(self, name: str) -> None:
+        give_up_at = time.monotonic() + ACTIVE_SECONDS
+        while True:
+            described = (await self.call("DescribeTable", {"TableName": name}))["Table"]
+            if described["TableStatus"] == "ACTIVE":
+                return
+            if time.monotonic() > give_up_at:
+                raise RestoreFailed(f"{name} is still {described['TableStatus']} after {ACTIVE_SECONDS:.0f} s")
+            await asyncio.sleep(0.2)
+
+    async def write(self, name: str, items: Sequence[Item], progress: Callable[[int], None]) -> int:
+        """Write all items, several batches at a time, and return the number written."""
+        semaphore, written = asyncio.Semaphore(IN_FLIGHT), 0
+
+        async def write_and_report(batch: list[Item]) -> None:
+            nonlocal written
+            async with semaphore:
+                await self._write_batch(name, batch)
+            written += len(batch)
+            progress(written)
+
+        async with asyncio.TaskGroup() as group:
+            for batch in split_batches(items):
+                group.create_task(write_and_report(batch))
+        return written
+
+    async def _write_batch(self, name: str, batch: list[Item]) -> None:
+        pending: Any = [{"PutRequest": {"Item": item}} for item in batch]
+        pause = PAUSE_SECONDS
+        for _ in range(ATTEMPTS):
+            response = await self.call("BatchWriteItem", {"RequestItems": {name: pending}})
+            pending = response.get("UnprocessedItems", {}).get(name)
+            if not pending:
+                return
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+        raise RestoreFailed(f"{len(pending)} items were not taken in {ATTEMPTS} attempts")
+
+
+def split_batches(items: Sequence[Item]) -> Iterator[list[Item]]:
+    """Split ``items`` into batches within BatchWriteItem's limits on count and size."""
+    batch: list[Item] = []
+    size = 0
+    for item in items:
+        item_size = len(json.dumps(item))
+        if batch and (len(batch) == BATCH_ITEMS or size + item_size > BATCH_BYTES):
+            yield batch
+            batch, size = [], 0
+        batch.append(item)
+        size += item_size
+    if batch:
+        yield batch
+
+
+async def write_table(
+    restored: Restored, name: str, *, endpoint: str, signer: Signer, progress: Callable[[int], None]
+) -> int:
+    """Create the table ``name``, write all items and return their number; raise :class:`RestoreFailed`."""
+    timeout = aiohttp.ClientTimeout(total=30)
+    async with http_session(timeout=timeout) as session:
+        writer = StoreWriter(endpoint, session, signer)
+        table, items = restored.table, restored.items()
+        # An item written before an index existed can have an invalid key for that index. The index would reject the
+        # item, so such indexes are created after all items are written.
+        deferred_indexes = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
+        initial_table = replace(table, indexes=tuple(i for i in table.indexes if i not in deferred_indexes))
+        raised_table = _with_raised_limits(initial_table, items)
+        await writer.create(raised_table, name)
+        try:
+            written = await writer.write(name, items, progress)
+        except BaseExceptionGroup as group:
+            raise next(iter(_flatten_errors(group))) from group
+        await writer.lower_limits(raised_table, initial_table, name)
+        for index in deferred_indexes:
+            await writer.add_index(table, name, index)
+        return written
+
+
+def _throughput(resource: Table | Index) -> dict[str, Any]:
+    if isinstance(resource, Index) and resource.on_demand_limits:
+        return {"OnDemandThroughput": {"MaxWriteRequestUnits": resource.on_demand_limits[1]}}
+    return {
+        "ProvisionedThroughput": {"ReadCapacityUnits": resource.read_units, "WriteCapacityUnits": resource.write_units}
+    }
+
+
+def _with_raised_limits(table: Table, items: Sequence[Item]) -> Table:
+    """Return the table definition with its write limits raised enough not to stall the restore."""
+    if not table.indexes and sum(write_units(None, item) for item in items) <= SMALL_TABLE_SECONDS * table.write_units:
+        return table
+
+    def raised(units: int) -> int:
+        return max(units, FILL_UNITS) if units > 0 else units
+
+    def raised_index(index: Index) -> Index:
+        limits = index.on_demand_limits
+        return replace(
+            index, write_units=raised(index.write_units), on_demand_limits=limits and (limits[0], raised(limits[1]))
+        )
+
+    return replace(table, write_units=raised(table.write_units), indexes=tuple(map(raised_index, table.indexes)))
+
+
+def _flatten_errors(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]:
+    return itertools.chain.from_iterable(
+        _flatten_errors(error) if isinstance(error, BaseExceptionGroup) else [error] for error in group.exceptions
+    )

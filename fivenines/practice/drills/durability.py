@@ -1,0 +1,189 @@
+"""Check the operation history of a power-off drill for lost writes and impossible reads (pure).
+
+Every acknowledged write must survive, every value read must have been written, and the history of each key must be
+linearizable.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass, field
+from itertools import pairwise
+from typing import Any
+
+from fivenines.practice.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
+from fivenines.practice.checkers.linearizable import check_linearizable
+
+SORT_KEY = "item"
+"""The sort key of every item that the drill writes."""
+READS = frozenset({OperationKind.READ, OperationKind.EVENTUAL_READ})
+MAX_LISTED_FINDINGS = 20
+"""Maximum number of unreadable keys, and of keys with differing replicas, that a verdict lists."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LostWrite:
+    """An acknowledged write that a later strong read did not return, although no newer write replaced it.
+
+    ``value`` is None for a delete. ``read`` is the value that the read returned instead.
+    """
+
+    key: str
+    value: str | None
+    acknowledged_at: float
+    read: str | None
+    read_at: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Durability:
+    """The findings of a power-off drill. Timestamps are UTC epoch seconds, durations are seconds.
+
+    A write is indeterminate if the client does not know whether it was applied. ``never_written`` describes reads that
+    returned a value which no write explains. ``scrub`` is the result of the store's own comparison of its replicas.
+    ``longest_gap_seconds`` is each partition's longest time without a successful write.
+
+    A replication group (the replicas of one partition) is "whole" when it has all its replicas and one leader.
+    ``whole_after_seconds`` counts from the last power-off, and is None if some group did not recover in time.
+    """
+
+    power_offs: int
+    operations: int
+    writes_acknowledged: int
+    writes_indeterminate: int
+    writes_refused: int
+    keys_read_back: int
+    keys_not_read_back: list[str] = field(default_factory=list)
+    lost: list[LostWrite] = field(default_factory=list)
+    never_written: list[str] = field(default_factory=list)
+    unlinearizable: dict[str, str] = field(default_factory=dict)
+    replicas_differ: list[str] = field(default_factory=list)
+    scrub: str = "not built yet"
+    longest_gap_seconds: dict[str, float] = field(default_factory=dict)
+    groups_not_whole: dict[str, str] = field(default_factory=dict)
+    whole_after_seconds: float | None = None
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the findings as the JSON object that is embedded in the verdict."""
+        return asdict(self)
+
+    def problems(self, *, durable: bool, whole: bool) -> list[str]:
+        """Return a message for each failed check; ``durable`` and ``whole`` select the checks to apply."""
+        messages = []
+        if self.power_offs == 0:
+            messages.append("no power-off fitted into the time; let it last longer")
+        if self.writes_acknowledged == 0:
+            messages.append("no write was acknowledged, so that nothing is proved")
+        if durable:
+            messages += _summarize(
+                len(self.lost), "acknowledged write(s) lost", (_describe_lost_write(write) for write in self.lost)
+            )
+            messages += _summarize(len(self.never_written), "value(s) read that nobody wrote", self.never_written)
+            messages += _summarize(len(self.unlinearizable), "key(s) not linearizable", self.unlinearizable)
+            messages += _summarize(len(self.replicas_differ), "key(s) differ between replicas", self.replicas_differ)
+            messages += _summarize(
+                len(self.keys_not_read_back), "key(s) could not be read back", self.keys_not_read_back
+            )
+            messages += [] if self.scrub in ("clean", "not built yet") else [f"scrub: {self.scrub}"]
+        if whole:
+            groups = (f"{group} ({why})" for group, why in self.groups_not_whole.items())
+            messages += _summarize(len(self.groups_not_whole), "group(s) not whole", groups)
+        return messages
+
+
+def _summarize(count: int, label: str, examples: Iterable[str]) -> list[str]:
+    """Return one message with the count and up to three examples, or no message if the count is zero."""
+    return [f"{count} {label}: {', '.join(list(examples)[:3])}{' …' if count > 3 else ''}"] if count else []
+
+
+def _describe_lost_write(lost: LostWrite) -> str:
+    return f"{lost.key} = {lost.value or '(deleted)'}, read {lost.read or 'nothing'}"
+
+
+def group_by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
+    """Group operations by partition key, each group sorted by call time."""
+    keys: dict[str, list[Operation]] = {}
+    for operation in history:
+        keys.setdefault(operation.pk, []).append(operation)
+    return {key: sorted(keys[key], key=lambda o: o.called_at) for key in sorted(keys)}
+
+
+def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite]:
+    """Check one key's last strong read for a lost write; return a list of at most one, the latest lost write.
+
+    Suppose that the read returned the value of write A. An acknowledged write B is lost if B started after A had
+    returned and finished before the read began, because the read should then have returned B's value. Earlier reads are
+    left to the linearizability check. ``epoch`` is the offset from the history's clock to UTC.
+    """
+    history = list(operations)
+    reads = [o for o in history if o.kind is OperationKind.READ and o.outcome is OperationOutcome.OK]
+    if not reads:
+        return []
+    last = max(reads, key=lambda o: o.called_at)
+    read_value = last.seen[SORT_KEY]
+    acknowledged = [
+        o for o in history if o.kind in WRITES and o.outcome is OperationOutcome.OK and o.returned_at < last.called_at
+    ]
+    sources = [o for o in history if o.kind in WRITES and o.value == read_value and o.outcome in _POSSIBLY_APPLIED]
+    is_initial_state = (
+        read_value is None and not sources
+    )  # no delete explains the missing item: it predates the first write
+    latest = max((o.returned_at if o.outcome is OperationOutcome.OK else float("inf") for o in sources), default=0.0)
+    lost = [
+        o for o in acknowledged if o.value != read_value and (is_initial_state or (sources and o.called_at > latest))
+    ]
+    return [
+        LostWrite(
+            key=o.pk,
+            value=o.value,
+            acknowledged_at=epoch + o.returned_at,
+            read=read_value,
+            read_at=epoch + last.called_at,
+        )
+        for o in sorted(lost, key=lambda o: o.returned_at)[-1:]
+    ]
+
+
+_POSSIBLY_APPLIED = frozenset({OperationOutcome.OK, OperationOutcome.UNKNOWN, OperationOutcome.OPEN})
+
+
+def find_unwritten_values(operations: Iterable[Operation]) -> list[str]:
+    """Describe each response for one key whose value was never written, not yet written, or rejected."""
+    history = list(operations)
+    writes_by_value = {o.value: o for o in history if o.kind in WRITES and o.value is not None}
+    problems = []
+    for operation in history:
+        for value in operation.seen.values():
+            if value is None:
+                continue
+            write = writes_by_value.get(value)
+            if (
+                write is not None
+                and write.called_at <= operation.returned_at
+                and (write.outcome in _POSSIBLY_APPLIED or write is operation)
+            ):
+                continue
+            reason = "never asked for" if write is None else f"written by {write}"
+            problems.append(f"{operation.pk} showed {value} to a {operation.kind} ({reason})")
+    return problems
+
+
+def find_unlinearizable_keys(keys: Mapping[str, list[Operation]]) -> dict[str, str]:
+    """Map each key whose history is not linearizable to the point at which the search for an order got stuck."""
+    explanations = {key: check_linearizable(operations, (SORT_KEY,)) for key, operations in keys.items()}
+    return {key: problem for key, problem in explanations.items() if problem is not None}
+
+
+def longest_gaps(
+    successes: Iterable[tuple[str, float]], partitions: Iterable[str], began: float, ended: float
+) -> dict[str, float]:
+    """Return the longest time without a successful write for each partition.
+
+    ``successes`` holds the partition and the time of the response for each successful write.
+    """
+    times: dict[str, list[float]] = {partition: [began] for partition in partitions}
+    for partition, at in successes:
+        times.setdefault(partition, [began]).append(at)
+    gaps = {}
+    for partition, success_times in sorted(times.items()):
+        ordered = [*sorted(success_times), ended]
+        gaps[partition] = round(max(after - before for before, after in pairwise(ordered)), 3)
+    return gaps

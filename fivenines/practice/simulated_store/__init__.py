@@ -1,0 +1,1 @@
+"""The bundled store on simulated disks, networks and clocks."""
