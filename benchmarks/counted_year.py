@@ -99,7 +99,7 @@ class Stack:
         order = np.lexsort((tick, place))
         tick, bad, place = tick[order], bad[order], place[order]
         first = np.searchsorted(place, np.arange(self.weeks * len(JUDGED) + 1))
-        fleet, detector = _judgement(self.allowed).counters.counter_set, BulkSequentialTest()
+        fleet, detector = _judgement(self.allowed).require_counters().counter_set, BulkSequentialTest()
         detector.level_of(self.allowed)
         detector.reserve(len(first) - 1)
         rate = np.tile(JUDGED, self.weeks) * TICK_SECONDS
@@ -121,11 +121,11 @@ class Stack:
     def _live(self, suspicious: int, tick: int) -> int:
         """From ``tick`` until what begins at the ``suspicious`` one is over; the tick after that."""
         judgement = _judgement(self.allowed)
-        counters = judgement.counters
-        while tick <= suspicious or counters.incidents.open:
+        counters = judgement.require_counters()
+        while tick <= suspicious or counters.alerts.open:
             here, later = np.searchsorted(self.tick, [tick, tick + 1])
             ahead = int(self.tick[later]) - tick if later < len(self.tick) else CALM_TICKS
-            ticks = 1 if later > here or counters.incidents.open else min(CALM_TICKS, ahead)
+            ticks = 1 if later > here or counters.alerts.open else min(CALM_TICKS, ahead)
             tick += ticks
             at = BEGIN + tick * TICK_SECONDS
             failed = dict(zip(self.row[here:later].tolist(), self.bad[here:later].tolist(), strict=True))
@@ -140,7 +140,7 @@ class Stack:
 def _judgement(allowed: float) -> Evaluator:
     """Of a stack that was well for a day."""
     judgement = Evaluator(CfaConfig.model_validate({"objectives": {"default": 1 - allowed}}))
-    fleet = judgement.counters.counter_set
+    fleet = judgement.require_counters().counter_set
     for series in SERIES[::2]:
         fleet.table_index.register(VANTAGES.index(series.vantage), series.table)
     fleet.reserve()

@@ -241,7 +241,7 @@ async def _wire_counters(
     """
     url, (router, registry) = config.counters_feed, wiring
     if url is None:
-        TablesApi(lambda: engine.evaluator.counters.counter_set).add_routes(router)
+        TablesApi(lambda: engine.evaluator.require_counters().counter_set).add_routes(router)
         return {}
     collector = CollectorClient(url, config.collector_token_file, collector_tls(config.collector_tls, url))
     stack.push_async_callback(collector.close)

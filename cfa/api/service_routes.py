@@ -170,7 +170,7 @@ class ServicesApi:
         The database is read in batches, so that a search never delays a page.
         """
         evaluator, live, after = self._engine.evaluator, self._live_incidents(), ""
-        self.catalogue.update(evaluator.statistics, evaluator.counters.counter_set.table_index)
+        self.catalogue.update(evaluator.statistics, evaluator.counted_tables)
         results = [
             incident
             for incident in live.values()

@@ -18,7 +18,7 @@ from fivenines_core.model.subject import Subject, is_check
 
 def move_check_incidents(evaluator: EvaluatorState) -> None:
     """Hand over the scan's open incidents in which only checks failed, and clear the scan's evidence about checks."""
-    paths, scan = evaluator.statistics.cube.paths, evaluator.canaries
+    paths, scan = evaluator.statistics.cube.paths, evaluator.require_tables().alerts
     if not any(is_check(path.operation) for path in paths):
         return
     for old in list(scan.open):

@@ -4,10 +4,8 @@
 :meth:`Evaluator.step` updates the statistics, runs the detectors, and returns the incidents that opened, changed or
 closed. The attributes are described in :mod:`cfa.engine.evaluator_state`.
 
-A scope is a location of failures, such as a zone, a service or a table. The cube is the index of all scopes, and a
-``node`` is a scope's number in it. The scan is the search for the narrowest scope that explains recent failures. A
-canary host that proves faulty itself is untrusted (``recused`` in JSON), and its probes of tables are ignored. The
-evaluator is "blind" while no canary reports at all.
+A canary host that proves faulty itself is untrusted (``recused`` in JSON), and its probes of tables are ignored.
+The evaluator is "blind" while no canary reports at all.
 
 The evaluator never reads a clock: it takes the time from entries, actions and :meth:`Evaluator.tick`. The same inputs
 in the same order therefore give the same events with the same incident ids, and a replay from a snapshot after kill -9
@@ -17,38 +15,21 @@ pages nobody twice.
 from collections.abc import Iterable
 from dataclasses import asdict, replace
 from math import ceil
-from typing import Any, Self
-
-import numpy as np
-from numpy.typing import NDArray
+from typing import Self
 
 from cfa.config import CfaConfig
 from cfa.config.policy import (
     BLIND_SECONDS,
-    EPISODE_GAP_SECONDS,
-    EVALUATION_SECONDS,
-    SCAN_LEAD_SECONDS,
-    SCAN_WINDOW_SECONDS,
-    STABLE_PAGE_SECONDS,
 )
-from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
-from cfa.detectors.rules.archive import StalledArchiveDetector
-from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector
-from cfa.detectors.servers.server_view import REMEMBERED_SECONDS
-from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.scan import Explanation, ScopeScan
 from cfa.engine import snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.views import availability_view, targets_view
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
-from cfa.incidents.lifecycle import AlarmSignal, Detection
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
-from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.current_cells import current_cells
-from cfa.statistics.evidence import shared_threshold
 from fivenines_core.model.subject import is_check, trusted_readings
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
@@ -73,29 +54,25 @@ class Evaluator(EvaluatorState):
         self._ingest(entry)
         events += run("canaries", self._detect_missing_canaries, self.at)
         events += run("canaries", self._update_blindness, self.at)
-        events += run("tables", self._evaluate)
+        events += run("tables", self.tables.evaluate, self.at) if self.tables and not self.is_blind else ()
         events += run("checks", self._evaluate_checks, entry)
         events += run("locations", self.fleet.step, entry, self.feed_at) if is_canary else ()
-        for rule in self.detectors:
-            events += run(rule.key, self._run_simple_detector, rule)
+        events += self.rules.evaluate(self.at)
         return self._triage([*events, *run("removed services", self._resolve_removed)], self.at)
 
     def _ingest(self, entry: FeedEntry) -> None:
         """Pass an entry to the statistics and the detectors. The entry itself may make its host untrusted."""
         run = self.faults.run
         if entry.host not in self.observers.untrusted:
+            run("counters", self._prepare_counters, entry)
             for detector in self.counter_detectors:
                 run("counters", detector.ingest, entry)
         if entry.vantage is Vantage.CANARY:
             run("statistics", self._ingest_canary_entry, entry)
-            run(self.refused_canaries.key, self.refused_canaries.ingest, entry)
-            run(self.expiring_certificates.key, self.expiring_certificates.ingest, entry)
-            if entry.host not in self.observers.untrusted:
-                run(self.stale_replicas.key, self.stale_replicas.ingest, entry)
         elif entry.vantage is Vantage.SERVER:
             run("servers", self.servers.ingest, entry)
             run("servers", self.request_outcomes.ingest, entry)
-            run(self.stalled_archive.key, self.stalled_archive.ingest, entry)
+        self.rules.ingest(entry, is_trusted=entry.host not in self.observers.untrusted)
         if entry.host in self.observers.untrusted:
             readings, excluded = (
                 trusted_readings(each, host_is_recused=True) for each in (entry.readings, entry.excluded)
@@ -103,6 +80,16 @@ class Evaluator(EvaluatorState):
             entry = replace(entry, readings=readings, excluded=excluded)
         run("statistics", self.statistics.exclude, entry.excluded)
         run("versions", self.versions.ingest, entry, self.at)
+
+    def _prepare_counters(self, entry: FeedEntry) -> None:
+        """Record what a canary probes, or make sure that anybody else's counts have a detector."""
+        if entry.vantage is Vantage.CANARY:
+            for series in (reading.series for reading in entry.readings):
+                self.probed_tables.add(series.table)
+                if series.endpoint in self.config.endpoint_via:  # its servers name the table without the service
+                    self.probed_tables.add(series.table.rpartition("/")[2])
+        elif entry.readings:
+            self.require_counters()
 
     def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
         """Add the alerts to the detectors' events, and the changes that mutes and time have brought."""
@@ -192,37 +179,11 @@ class Evaluator(EvaluatorState):
 
     def _resolve(self, incident_id: str, reason: str = RESOLVED) -> list[IncidentEvent]:
         """Close an incident that an operator resolved, or whose service or endpoint is no longer configured."""
-        events = self.canaries.resolve(incident_id, self._build_context(), reason)
-        if events:
-            self._reset_after_close()
-        events += self.checks.resolve(incident_id, reason, self.at)
-        events += self.fleet.resolve(incident_id, reason, self.at)
-        events += self.jobs.resolve(incident_id, reason, self.at)
-        for key, ticket in [(key, each) for key, each in self.rule_incidents.open.items() if each.id == incident_id]:
-            events += self.rule_incidents.record(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
-            for detector in self.detectors:
-                if key.startswith(detector.key):
-                    detector.mark_resolved(ticket)
-        return events + [
-            event
-            for detector in self.counter_detectors
-            for event in detector.incidents.resolve(incident_id, detector.counter_set, reason)
-        ]
+        return [event for each in self.detectors.values() for event in each.resolve(incident_id, reason, self.at)]
 
     def incidents(self) -> list[Incident]:
         """Return the open and recently closed incidents, newest first."""
-        incidents = [
-            alert.incident for alert in (*self.canaries.open, *self.canaries.closed) if alert.incident is not None
-        ]
-        incidents += [
-            *self.checks.incidents(),
-            *self.fleet.incidents(),
-            *self.jobs.open.values(),
-            *self.jobs.closed.values(),
-            *self.rule_incidents.open.values(),
-            *self.rule_incidents.closed,
-            *(incident for detector in self.counter_detectors for incident in detector.incidents.all_incidents),
-        ]
+        incidents = (incident for detector in self.detectors.values() for incident in detector.incidents())
         # Once triage has dropped a closed incident, only the database has its notes and can take new ones.
         current = [each for each in incidents if each.state == "open" or each.id in self.triage.incidents]
         return sorted(map(self.triage.view, current), key=lambda i: (i.opened_at, i.id), reverse=True)
@@ -242,7 +203,7 @@ class Evaluator(EvaluatorState):
             **self.overview(at),
             "matrix": current_cells(cells, self.config),
             "availability": self.availability(at, limit),
-            "seen_late": slow_to_detect_tables(self.counters.counter_set),
+            "seen_late": self.counters.slow_to_detect() if self.counters else [],
             "recused": self.observers.view(),
             "incidents_open": sum(incident.state == "open" for incident in self.incidents()),
             "false_pages_per_year": self.config.false_pages_per_year,
@@ -256,7 +217,7 @@ class Evaluator(EvaluatorState):
         """
         age = None if self.canary_at is None else max(0.0, at - self.canary_at)
         blind = (age is None or age > BLIND_SECONDS) and self.config.inventory.expects_results
-        is_failing = self.canaries.open or self.checks.groups.state.open or self.jobs.open
+        is_failing = (self.tables and self.tables.alerts.open) or self.checks.groups.state.open or self.jobs.open
         is_alarm = is_failing or any(
             incident.state == "open" and incident.severity == "page" and not incident.is_internal
             for incident in (*others, *self.incidents())
@@ -293,89 +254,19 @@ class Evaluator(EvaluatorState):
         self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
         if entry.readings or entry.unobserved or entry.health:
             self.canary_at = self.at
-        failed = self.statistics.last_bad_at
-        if failed is not None and failed != self.failed_at:
-            if self.failed_at is None or failed - self.failed_at > EPISODE_GAP_SECONDS or self.episode_at is None:
-                self.episode_at = min(
-                    (f.at for r in entry.readings for f in r.failures if not is_check(f.operation)), default=failed
-                )
-            self.failed_at = failed
-
-    def _retract_host(self, host: str) -> None:
-        """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts."""
-        rows = self.statistics.without_checks(self.statistics.attempts.rows())
-        recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
-        node = self.statistics.cube.node_index(("observer", (host,)))
-        if node >= 0 and len(recent):
-            # Results from before the host was last readmitted were either retracted then or never counted.
-            counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
-            self.statistics.retract(recent.compress(counted & self.statistics.cube.node_mask(node, recent["place"])))
-        self.statistics.rebuild_evidence(self.observers.trusted_rows(self.statistics.cube, recent))
-        checked = {name for name, service in self.config.inventory.services.items() if service.checks}
-        self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS, keep=checked)
-        self.canaries.forget_candidates()
-        self.canaries.recount(self._build_context())
-
-    def _build_context(self) -> EvaluationContext:
-        """Collect the read-only inputs that the canary detector needs for one evaluation."""
-        statistics = self.statistics
-        rows = self.observers.trusted_rows(statistics.cube, statistics.without_checks(statistics.attempts.rows()))
-        episode_start = self.episode_at if self.episode_at is not None else self.at
-        silent = self._silent_zones()
-        return EvaluationContext(
-            at=self.at,
-            since=max(self.at - SCAN_WINDOW_SECONDS, episode_start - SCAN_LEAD_SECONDS),
-            region=self.config.region,
-            cube=statistics.cube,
-            rows=rows,
-            failures=[f for f in statistics.attempts.failures if self.observers.is_trusted(f.host, f.received)],
-            log_evidence=statistics.evidence.log_evidence(),
-            change_point=statistics.evidence.change_point,
-            failing_since=statistics.windows.failing_since,
-            log_threshold=shared_threshold(self.statistics.evidence.log_evidence(), self._threshold()),
-            alone_log_threshold=self._threshold(),
-            burn_levels=self._burn_severities(),
-            updates_per_year=statistics.evidence.updates_per_year(),
-            allowed=statistics.allowed,
-            allowed_by_default=statistics.objective.allowed(),
-            servers=self.servers,
-            request_outcomes=self.request_outcomes,
-            untrusted_hosts=tuple(sorted(self.observers.untrusted)),
-            silent_zones=silent,
-            lone_endpoints=self.config.inventory.lone_endpoints({*self.observers.zones.values()} - {*silent}),
-            blamed=tuple(
-                alert.node
-                for alert in (*self.canaries.open, *self.canaries.closed)
-                if alert.tally.last_failure_at > self.at - REMEMBERED_SECONDS
-            ),
-        )
-
-    def _burn_severities(self) -> NDArray[np.int8] | None:
-        """Return, for each scope, the severity of the burn-rate rules that it meets; None without rules or scopes."""
-        rules, allowed = self.config.burn_rates, np.array(self.statistics.allowed_by_node)
-        return burn_rate_severities(self.statistics.windows, allowed, rules) if rules and len(allowed) else None
-
-    def _threshold(self) -> float:
-        """Return the evidence (a log likelihood ratio) that a scope needs, given the tolerated rate of false pages."""
-        return self.statistics.evidence.log_threshold(self.config.false_pages_each)
-
-    def _silent_zones(self) -> tuple[str, ...]:
-        """Return the zones in which all canaries have stopped reporting."""
-        last_report_at: dict[str, float] = {}
-        for host, zone in self.observers.zones.items():
-            last_report_at[zone] = max(last_report_at.get(zone, 0.0), self.observers.last_seen_at[host])
-        return tuple(sorted(zone for zone, at in last_report_at.items() if at < self.at - BLIND_SECONDS / 3))
+        if self.tables or not all(is_check(reading.series.operation) for reading in entry.readings):
+            self.require_tables().follow_episode(entry)
 
     def _detect_missing_canaries(self, at: float, grace_seconds: float = 0.0) -> list[IncidentEvent]:
         """Open or close the single incident that reports that no canary is sending results."""
         since = self.canary_at
         if since is None or (
-            at - since <= BLIND_SECONDS + grace_seconds and no_canaries.KEY not in self.rule_incidents.open
+            at - since <= BLIND_SECONDS + grace_seconds and no_canaries.KEY not in self.rules.tickets.open
         ):
             return []
         region = self.config.region
         servers = self.servers.assess({"region": region}, since, 0)
-        return self.rule_incidents.record(no_canaries.detect_silence(region, at, since, servers))
+        return self.rules.tickets.record(no_canaries.detect_silence(region, at, since, servers))
 
     def _update_blindness(self, at: float) -> list[IncidentEvent]:
         """Track whether any canary is reporting, and update the open incidents once when that changes."""
@@ -384,85 +275,9 @@ class Evaluator(EvaluatorState):
             return []
         self.is_blind = blind
         self.at = max(self.at, at)
-        return self.canaries.set_blind(self._build_context(), is_blind=blind) if self.canaries.open else []
-
-    def _needs_evaluation(self) -> bool:
-        """Return whether an evaluation is due and could change something: it is costly, so healthy periods skip it."""
-        if self.is_blind or self.at - self.evaluated_at < EVALUATION_SECONDS:
-            return False
-        if self.canaries.open or any(not r.itself for r in self.observers.untrusted.values()):
-            return True
-        if self.failed_at is None or self.at - self.failed_at > SCAN_WINDOW_SECONDS:
-            return False
-        log_evidence = self.statistics.evidence.log_evidence()
-        has_enough_evidence = bool((log_evidence >= shared_threshold(log_evidence, self._threshold())).any())
-        return has_enough_evidence or self.statistics.attempts.failed_sequence > self.looked_at_sequence
-
-    def _evaluate(self) -> list[IncidentEvent]:
-        """Find the scopes that explain recent probe failures, and open, update or close their incidents."""
-        if not self._needs_evaluation():
-            return []
-        self.evaluated_at, self.looked_at_sequence = self.at, self.statistics.attempts.failed_sequence
-        self.observers.readmit(self.statistics.cube, self.statistics.attempts.rows(), self.at)
-        context = self._build_context()
-        scan, explanations = self._explain(context)
-        self.canaries.track_candidates(explanations, context)
-        if self._distrust_lone_observers(explanations, context):
-            context = self._build_context()
-            scan, explanations = self._explain(context)
-            self.canaries.track_candidates(explanations, context)
-        events = self.canaries.evaluate(explanations, scan, context)
-        if any(event.event == "closed" for event in events):
-            self._reset_after_close()
-        return events
+        return self.tables.set_blind(self.at, is_blind=blind) if self.tables else []
 
     def _evaluate_checks(self, entry: FeedEntry) -> list[IncidentEvent]:
         if entry.cut_off:
             return self.checks.retract(entry.cut_off, self.feed_at)
         return self.checks.step(entry, self.feed_at) if entry.vantage is Vantage.CANARY else []
-
-    def _run_simple_detector(
-        self, detector: StalledArchiveDetector | EndpointTicketDetector[Any]
-    ) -> list[IncidentEvent]:
-        """Evaluate a simple detector (archive, refused canaries, certificates, replicas) and return its events."""
-        if isinstance(detector, EndpointTicketDetector):
-            detections = detector.evaluate(self.at, self.rule_incidents.open)
-            return [event for key, each in detections.items() for event in self.rule_incidents.record(each, key)]
-        detection = detector.evaluate(self.at, self.rule_incidents.open.get(detector.key))
-        return self.rule_incidents.record(detection) if detection else []
-
-    def _explain(self, context: EvaluationContext) -> tuple[ScopeScan | None, tuple[Explanation, ...]]:
-        """Run the scan, and return it with the scopes that it chose as explanations of the failures."""
-        scan = context.build_scan(self.canaries.closed_alert_mask(context), self.canaries.favoured)
-        return scan, () if scan is None else scan.explain()
-
-    def _distrust_lone_observers(self, explanations: tuple[Explanation, ...], context: EvaluationContext) -> bool:
-        """Distrust each host that alone sees failures while a peer finds the same targets healthy.
-
-        Return whether any host was distrusted.
-        """
-        distrusted = False
-        for explanation in explanations:
-            stable = explanation.kind == "observer" and self.canaries.is_stable(
-                explanation.node, self.at, STABLE_PAGE_SECONDS
-            )
-            recent_rows = context.rows.compress(context.rows["at"] >= context.since)
-            if stable and self.observers.is_contradicted(self.statistics.cube, recent_rows, explanation):
-                host = self.statistics.cube.nodes[explanation.node][1][0]
-                self.observers.mark_untrusted(host, self.at)
-                self._retract_host(host)
-                distrusted = True
-        return distrusted
-
-    def _reset_after_close(self) -> None:
-        """Reset the evidence after an incident has closed, and end the failure episode if none is left open."""
-        keep = np.zeros(self.statistics.evidence.size, np.bool_)
-        keep[[alert.node for alert in self.canaries.open]] = True
-        self.statistics.evidence.reset(keep)
-        if not self.canaries.open:
-            rows = self._build_context().rows
-            reported_until = max((alert.covers_until for alert in self.canaries.closed), default=0.0)
-            later = rows["at"][(rows["bad"] > 0) & (rows["at"] > reported_until)]
-            self.episode_at = float(later.min()) if len(later) else None  # earlier failures are already reported
-            self.failed_at = self.statistics.last_bad_at
-            self.canaries.forget_candidates()

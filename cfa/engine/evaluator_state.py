@@ -4,7 +4,8 @@
 it. Snapshots use several of the attribute names as stored keys.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Protocol
 
 import numpy as np
 
@@ -12,25 +13,19 @@ from cfa.config import CfaConfig
 from cfa.config.policy import (
     NORMAL_THRESHOLDS,
     REDUCED_REDUNDANCY_THRESHOLDS,
+    SCAN_WINDOW_SECONDS,
     PageThresholds,
 )
 from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.checks.needed import as_needed
-from cfa.detectors.counters.request_failures import RequestFailureDetector
-from cfa.detectors.counters.slow import SlowResponseDetector
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.jobs.detector import JobDetector
-from cfa.detectors.rules.archive import StalledArchiveDetector
-from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
-from cfa.detectors.rules.refused_canaries import RejectedCanariesDetector
-from cfa.detectors.rules.stale_replicas import StaleReplicaDetector
+from cfa.detectors.rules.detector import RuleDetector
 from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
-from cfa.detectors.store.detector import CanaryDetector
 from cfa.incidents.followers import NeededService
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity
-from cfa.incidents.open_incidents import OpenIncidents
+from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent, Severity
 from cfa.incidents.silence import expand_scope
 from cfa.incidents.triage import Evidence, Triage
 from cfa.statistics.burn_rate import burn_rate_severities
@@ -38,6 +33,26 @@ from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from fivenines_core.model.subject import service_of
+
+if TYPE_CHECKING:
+    from cfa.detectors.counters.request_failures import RequestFailureDetector
+    from cfa.detectors.store.table_probes import TableProbeDetector
+
+
+class Detector(Protocol):
+    """Something that opens and closes incidents. Each takes other inputs, which the evaluator's steps pass to it."""
+
+    def incidents(self) -> list[Incident]:
+        """Return the open and the recently closed incidents."""
+
+    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
+        """Close an incident on request. There are no events if it is another detector's."""
+
+    def state(self) -> Any:
+        """Return the state to store in a snapshot."""
+
+    def load(self, state: Any) -> None:
+        """Restore the state returned by :meth:`state`."""
 
 
 class EvaluatorState:
@@ -49,23 +64,14 @@ class EvaluatorState:
     * ``servers``: the health and request counts that servers report about themselves.
     * ``request_outcomes``: the outcome that the server recorded for each recently failed probe.
     * ``versions``: request counts by deployed version, for the deployment gate.
+    * ``probed_tables``: the tables and services that canaries probe, whose request counters are therefore ignored.
 
-    Detectors:
-    * ``canaries``: opens incidents from failed probes of DynamoDB tables.
-    * ``checks``: opens incidents from the results of checks, for one service at a time.
-    * ``fleet``: opens tickets about the canaries' locations.
-    * ``jobs``: opens incidents from the pings that jobs send, or fail to send.
-    * ``counters`` and ``slow``: open incidents from the failed and the slow requests that servers and customers count.
-    * ``triage``: applies silences, maintenance windows and acknowledgements to the incidents of all detectors.
+    :attr:`detectors` open incidents, and ``triage`` applies silences, maintenance windows and acknowledgements to them.
 
     Progress, with times in UTC seconds on the collector's clock:
     * ``at``: the current time.
     * ``feed_at``: the time of the latest feed entry. Timers and operator actions may have moved ``at`` beyond it.
-    * ``evaluated_at``: the last evaluation of probe failures.
-    * ``looked_at_sequence``: the sequence number of the newest failure at that evaluation.
     * ``canary_at``: the last report from any canary. ``is_blind`` is true while that is too long ago.
-    * ``failed_at``: the last failed probe.
-    * ``episode_at``: the start of the current run of failures.
     """
 
     def __init__(self, config: CfaConfig) -> None:
@@ -75,12 +81,11 @@ class EvaluatorState:
         self.servers = ServersView()
         self.request_outcomes = RequestOutcomes()
         self.versions = VersionHistory()
-        self.canaries = CanaryDetector(self._page_thresholds_for)
+        self.probed_tables: set[str] = set()
         self._zones: dict[str, str] = {}
         self._services: dict[str, str | None] = {}
         """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._indexed_path_count = 0
-        counter_settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(
             Evidence(self._widen_scope, self._causes, self.is_failing, self._is_watched, self._needed), config.inventory
         )
@@ -88,30 +93,85 @@ class EvaluatorState:
         self.faults = self.triage.faults
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)
-        self.counters = RequestFailureDetector(counter_settings, self.triage, config.endpoint_via)
-        slow = config.objectives.slow
-        self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage) if slow else None
-        self.counter_detectors: tuple[RequestFailureDetector, ...] = (
-            (self.counters, self.slow) if self.slow else (self.counters,)
-        )
-        self.stalled_archive = StalledArchiveDetector(config.region, config.durability)
-        self.refused_canaries = RejectedCanariesDetector(config.region, config.inventory)
-        self.expiring_certificates = CertificateExpiryDetector(config.region, config.inventory)
-        self.stale_replicas = StaleReplicaDetector(config.region, config.inventory)
-        self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
-        """The simple detectors, in the order in which they are evaluated."""
-        self.rule_incidents = OpenIncidents()
-        """The incidents of the simple detectors."""
+        self.rules = RuleDetector(config, self.faults)
+        self.tables: TableProbeDetector | None = None
+        self.counters: RequestFailureDetector | None = None
+        self.slow: RequestFailureDetector | None = None
+        if slow := config.objectives.slow:
+            from cfa.detectors.counters.slow import SlowResponseDetector  # noqa: PLC0415
+
+            self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage)
         self.at = 0.0
         self.feed_at = 0.0
-        self.evaluated_at = 0.0
         self.canary_at: float | None = None
-        self.failed_at: float | None = None
-        self.episode_at: float | None = None
         self.is_blind = False
-        self.looked_at_sequence = 0
         self.started_at = 0.0
         """The start of this process run, which no snapshot saves. A gap from before it is a pause, not a clock's jump."""
+
+    @property
+    def detectors(self) -> dict[str, Detector]:
+        """The detectors in use, by their key in a snapshot. The last three exist only once they have work."""
+        detectors: dict[str, Detector | None] = {
+            "checks": self.checks,  # the results of checks, one service at a time
+            "jobs": self.jobs,  # the pings that jobs send, or fail to send
+            "fleet": self.fleet,  # the canaries' own locations
+            "rules": self.rules,  # expiring certificates and the like
+            "scan": self.tables,  # failed probes of DynamoDB tables
+            "counters": self.counters,  # failed requests that servers and customers count
+            "slow": self.slow,  # slow responses, whoever timed them
+        }
+        return {name: detector for name, detector in detectors.items() if detector is not None}
+
+    @property
+    def counter_detectors(self) -> list["RequestFailureDetector"]:
+        """Those of ``counters`` and ``slow`` that exist."""
+        return [detector for detector in (self.counters, self.slow) if detector is not None]
+
+    def require_tables(self) -> "TableProbeDetector":
+        """Return ``tables``, which is created if need be."""
+        if self.tables is None:
+            from cfa.detectors.store.table_probes import TableProbeDetector  # noqa: PLC0415
+
+            self.tables = TableProbeDetector(
+                config=self.config,
+                statistics=self.statistics,
+                observers=self.observers,
+                servers=self.servers,
+                request_outcomes=self.request_outcomes,
+                retract_host=self._retract_host,
+                thresholds_for=self._page_thresholds_for,
+            )
+        return self.tables
+
+    def require_counters(self) -> "RequestFailureDetector":
+        """Return ``counters``, which is created if need be."""
+        if self.counters is None:
+            from cfa.detectors.counters.request_failures import RequestFailureDetector  # noqa: PLC0415
+
+            config = self.config
+            settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
+            self.counters = RequestFailureDetector(settings, self.triage, self.probed_tables)
+        return self.counters
+
+    @property
+    def counted_tables(self) -> Sequence[str]:
+        """The table or route of each subject of ``counters``."""
+        return self.counters.counter_set.table_index.tables if self.counters else ()
+
+    def _retract_host(self, host: str) -> None:
+        """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts."""
+        rows = self.statistics.without_checks(self.statistics.attempts.rows())
+        recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
+        node = self.statistics.cube.node_index(("observer", (host,)))
+        if node >= 0 and len(recent):
+            # Results from before the host was last readmitted were either retracted then or never counted.
+            counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
+            self.statistics.retract(recent.compress(counted & self.statistics.cube.node_mask(node, recent["place"])))
+        self.statistics.rebuild_evidence(self.observers.trusted_rows(self.statistics.cube, recent))
+        checked = {name for name, service in self.config.inventory.services.items() if service.checks}
+        self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS, keep=checked)
+        if self.tables:
+            self.tables.recount(self.at)
 
     def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
@@ -134,7 +194,7 @@ class EvaluatorState:
             return self.jobs.is_failing(incident, since)
         if incident.affected:
             return self.checks.is_failing(incident, service, since)
-        return not any(detector.incidents.is_quiet(incident) for detector in self.counter_detectors)
+        return not any(detector.alerts.is_quiet(incident) for detector in self.counter_detectors)
 
     def _burn_severity_of(self, service: str) -> Severity | None:
         """Return the severity of the optional burn-rate rules that a service meets, or None."""

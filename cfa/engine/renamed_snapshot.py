@@ -55,8 +55,8 @@ def _rename_detector_keys(state: State, renames: Renames) -> None:
         owner[key] = {renames.name(name): value for name, value in owner.get(key, {}).items()}
     _rename_column(state["versions"].get("witnesses", []), 0, renames)
     _rename_column([series for series, _ in state["evidence"].get("failing", [])], 4, renames)
+    state["probed"] = [renames.name(table) for table in state["probed"]]
     for detector in filter(None, (state.get("counters"), state.get("slow"))):
-        detector["asked"] = [renames.name(table) for table in detector["asked"]]
         _rename_column(detector["failing"], 0, renames)
         _rename_column(detector["tell_attempts"], 1, renames)
 

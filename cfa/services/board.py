@@ -61,7 +61,7 @@ class ServiceBoard:
         self.book = book or UptimeBook(evaluator.config.inventory, UptimeRecord.of(evaluator, 0.0), at)
         self.at, self._config, self._store_name = at, evaluator.config, catalogue.store
         evaluator.statistics.windows.advance(at)
-        catalogue.update(evaluator.statistics, evaluator.counters.counter_set.table_index)
+        catalogue.update(evaluator.statistics, evaluator.counted_tables)
         by_service = incidents_by_service(evaluator, catalogue, incidents)
         self.names = list(catalogue.numbers)
         self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])

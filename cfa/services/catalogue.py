@@ -9,9 +9,8 @@ them to service numbers:
 * ``of_subject``: by row of the request counters, which is one table as counted by servers or by customers.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
-from cfa.detectors.counters.table_index import TableIndex
 from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
@@ -41,7 +40,7 @@ class ServiceCatalogue:
         self._nodes: dict[int, set[int]] = {}
         self._first_probed_at: dict[int, float] = {}
 
-    def update(self, statistics: CanaryStatistics, table_index: TableIndex) -> None:
+    def update(self, statistics: CanaryStatistics, counted_tables: Sequence[str]) -> None:
         """Index the paths, cells and tables that were added since the last call."""
         cube, cells = statistics.cube, statistics.matrix.cells
         for path in cube.paths[len(self.of_path) :]:
@@ -59,7 +58,7 @@ class ServiceCatalogue:
         if len(self.of_cell) < len(cells):
             known = self._of_endpoint
             self.of_cell = {index: known[cell[1]] for index, cell in enumerate(cells) if cell[1] in known}
-        self.of_subject += [self.number(service_of(table, "")) for table in table_index.tables[len(self.of_subject) :]]
+        self.of_subject += [self.number(service_of(table, "")) for table in counted_tables[len(self.of_subject) :]]
 
     def number(self, service: str | None) -> int:
         """Return a service's number, assigning one if it is new. None selects the catch-all service, ``store``."""

@@ -11,7 +11,6 @@ from typing import Any
 
 import numpy as np
 
-from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
@@ -73,7 +72,7 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[dict[str, An
         yield {
             "id": check.id,
             "request": check.request,
-            "certificate_expires_at": evaluator.expiring_certificates.dates.expires_at(check.id),
+            "certificate_expires_at": evaluator.rules.certificates.dates.expires_at(check.id),
             "interval_seconds": check.interval_seconds,
             "timeout_seconds": check.timeout_seconds,
             "locations": list(evaluator.config.inventory.locations_of(check)),
@@ -106,12 +105,14 @@ def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number
 
 def _counted_components(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[dict[str, Any]]:
     """Yield the components that have request counters, once for each source of counts; with a limit, the worst."""
+    if evaluator.counters is None:
+        return
     table_index, counts = evaluator.counters.counter_set.table_index, subject_counts(evaluator.counters.counter_set)
     worst_first = np.lexsort(-counts[::-1, subjects, BAD])
     rows = [subjects[index] for index in worst_first[:limit].tolist()]
     for row in sorted(rows, key=lambda row: (table_index.tables[row], row)):
         yield {
             "scope": {"table": table_index.tables[row]},
-            "vantage": str(VANTAGES[table_index.vantage[row]]),
+            "vantage": str(table_index.counted_by(row)),
             "windows": windows_view(counts[:, row]),
         }

@@ -65,9 +65,8 @@ def incidents_by_service(
 
     An incident from request counters names only its worst tables. The others are taken from the detector's alert.
     """
-    subjects_by_incident = {
-        alert.incident.id: alert.subjects().tolist() for alert in evaluator.counters.incidents.open if alert.incident
-    }
+    alerts = evaluator.counters.alerts.open if evaluator.counters else ()
+    subjects_by_incident = {alert.incident.id: alert.subjects().tolist() for alert in alerts if alert.incident}
     by_service: dict[int, list[Incident]] = {}
     for incident in worst_first(incidents):
         named = map(catalogue.number, catalogue.services_of(incident))

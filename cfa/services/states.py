@@ -54,7 +54,8 @@ class ServiceStates:
         self.jobs = {catalogue.numbers[name]: job.status(at) for name, job in evaluator.jobs.jobs.items()}
         self.open = {n: open_incidents(self._names[n], own, evaluator.jobs.jobs) for n, own in incidents.items()}
         self._canaries_report = at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS
-        self._counters_report = at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
+        counted_at = evaluator.counters.counter_set.at if evaluator.counters else None
+        self._counters_report = at - (counted_at or 0) <= WINDOW_SECONDS[0]
         self.state, self.since = self._state_from_results(evaluator, catalogue)
         self._mark_checks()
         self._mark_jobs()

@@ -1,19 +1,19 @@
 """Sum the evaluator's rolling counts of probes and requests by service (pure)."""
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import WINDOWS
-from cfa.detectors.counters.counter_set import CounterSet
-from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.objective import availability
 from cfa.statistics.windows import BAD, GOOD, Counts
-from fivenines_core.wire.observation import Vantage
+
+if TYPE_CHECKING:
+    from cfa.detectors.counters.counter_set import CounterSet
 
 SHOWN_WINDOWS = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
@@ -25,7 +25,7 @@ def windows_view(counts: Counts) -> dict[str, dict[str, Any]]:
     return {name: {"good": good, "bad": bad, "availability": availability(good, bad)} for name, (good, bad) in pairs}
 
 
-def subject_counts(counter_set: CounterSet) -> Counts:
+def subject_counts(counter_set: "CounterSet") -> Counts:
     """Return good and bad request counts, reads plus writes, indexed by ``[window, subject]``.
 
     A subject is one table as counted by one source: the servers or the customers.
@@ -54,10 +54,10 @@ def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
     return _sum_by_service(sums[:, nodes, 0, :2] + sums[:, nodes, 1, :2], owners, len(catalogue.numbers))
 
 
-def counter_counts(counter_set: CounterSet, catalogue: ServiceCatalogue) -> Counts:
+def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> Counts:
     """Return each service's request counts, from servers if any, else from customers: both count the same requests."""
     counts, owners = subject_counts(counter_set), np.array(catalogue.of_subject, np.int64)
-    is_server = counter_set.table_index.vantages == VANTAGES.index(Vantage.SERVER)
+    is_server = counter_set.table_index.is_server
     servers, customers = (
         _sum_by_service(counts[:, mask], owners[mask], len(catalogue.numbers)) for mask in (is_server, ~is_server)
     )
@@ -75,5 +75,8 @@ class ServiceCounts(NamedTuple):
 def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
     """Return the counts of every service in the catalogue."""
     probes = probe_counts(evaluator.statistics.windows.sums, catalogue)
-    requests, is_probed = counter_counts(evaluator.counters.counter_set, catalogue), probes[-1].any(axis=1)
+    requests = (
+        counter_counts(evaluator.counters.counter_set, catalogue) if evaluator.counters else np.zeros_like(probes)
+    )
+    is_probed = probes[-1].any(axis=1)
     return ServiceCounts(np.where(is_probed[:, None], probes, requests), requests, is_probed)

@@ -134,3 +134,8 @@ def jeffreys_interval(failures: int, attempts: int, level: float = 0.95) -> tupl
     low = 0.0 if failures == 0 else quantile(a, b, edge)
     high = 1.0 if failures == attempts else quantile(a, b, 1 - edge)
     return low, high
+
+
+def failure_ratio_upper_bound(successes: int) -> float:
+    """Return the one-sided 95 % upper bound on the failure ratio after ``successes`` attempts without a failure."""
+    return 1 - 0.05 ** (1 / successes) if successes else 1.0

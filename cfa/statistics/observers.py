@@ -9,7 +9,6 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from cfa.detectors.store.scan import Explanation
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import Cube
 from fivenines_core.wire.series import Health
@@ -75,14 +74,14 @@ class ObserverTrust:
             self._restore_trust(health.host, at)
         return False
 
-    def is_contradicted(self, cube: Cube, rows: Rows, explanation: Explanation) -> bool:
-        """Return whether another trusted host in the same zone succeeded while the explanation's host failed."""
-        host = cube.nodes[explanation.node][1][0]
+    def is_contradicted(self, cube: Cube, rows: Rows, node: int, failures: int, attempts: int) -> bool:
+        """Return whether another trusted host in the same zone succeeded while the host of scope ``node`` failed."""
+        host = cube.nodes[node][1][0]
         zone = self.zones.get(host)
-        if explanation.failures < MIN_LONE_FAILURES:
+        if failures < MIN_LONE_FAILURES:
             return False
         others = [h for h, z in self.zones.items() if z == zone and h != host and h not in self.untrusted]
-        failure_ratio = explanation.failures / explanation.attempts
+        failure_ratio = failures / attempts
         for other in others:
             host_rows = rows.compress(cube.node_mask(cube.node_index(("observer", (other,))), rows["place"]))
             bad, good = int(host_rows["bad"].sum()), int(host_rows["good"].sum())

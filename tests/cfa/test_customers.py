@@ -54,7 +54,7 @@ def test_calls_and_customers_are_not_taken_for_servers_or_attempts(vantage: Vant
     judgement = Evaluator(CfaConfig())
     judgement.step(entry(1000.0, Level.CALL, good=3, bad=7, vantage=vantage))
     assert not judgement.servers.recent_counts
-    assert "server" not in {str(VANTAGES[one]) for one in judgement.counters.counter_set.table_index.vantage}
+    assert "server" not in {str(VANTAGES[one]) for one in judgement.require_counters().counter_set.table_index.vantage}
     assert len(judgement.statistics.attempts.rows()) == 0
 
 

@@ -94,7 +94,7 @@ async def test_an_expiring_certificate_is_a_note_and_the_page_has_its_date(tmp_p
 )
 def test_only_a_valid_date_replaces_that_of_the_old_certificate(later, shown):
     evaluator = watch(with_certificate(each, later if each.readings[0].at > START else 1_000) for each in probes(3))
-    assert evaluator.expiring_certificates.dates.expires_at("shop") == shown
+    assert evaluator.rules.certificates.dates.expires_at("shop") == shown
 
 
 def test_a_job_is_healthy_from_its_next_success_although_its_incident_is_held_open():

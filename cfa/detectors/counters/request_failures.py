@@ -27,8 +27,10 @@ from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.describe import AlertContext
 from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
+from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.cube import SIDES
@@ -75,21 +77,19 @@ class RequestFailureDetector:
     """The counter detector for the main feed: :meth:`ingest` counts entries and :meth:`evaluate` runs every 10 s."""
 
     def __init__(
-        self, settings: tuple[str, Objective, float, str | None], triage: Triage, via: Collection[str] = ()
+        self, settings: tuple[str, Objective, float, str | None], triage: Triage, probed_tables: Collection[str] = ()
     ) -> None:
         """Set up the detector from ``settings``: region, objective, false pages per year and table group pattern.
 
-        ``triage`` knows which incidents have paged. ``via`` lists the endpoints that canaries reach through another
-        endpoint. The servers behind those endpoints report table names without the service prefix.
+        ``triage`` knows which incidents have paged. ``probed_tables`` is the growing set of tables that canaries probe.
         """
         region, objective, false_pages_per_year, groups = settings
         self.counter_set = CounterSet(objective, false_pages_per_year, groups)
-        self.incidents = TableIncidents(region, self._alert_context, self._is_already_reported)
-        self._triage, self._via = triage, via
+        self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported)
+        self._triage, self._probed_tables = triage, probed_tables
         self.dropped_requests = 0
         """The number of requests ignored because their table exceeded :data:`MAX_SUBJECTS`."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
-        self._probed_tables: set[str] = set()
         self._attempt_reporters: set[tuple[str, str]] = set()
         """The (customer, table) pairs for which the customer reports every single attempt.
 
@@ -97,12 +97,8 @@ class RequestFailureDetector:
         """
 
     def ingest(self, entry: FeedEntry) -> None:
-        """Count a feed entry from a customer or server. For a canary's entry, only record which tables it probes."""
+        """Count a feed entry from a customer or server."""
         if entry.vantage is Vantage.CANARY:
-            for series in (reading.series for reading in entry.readings):
-                self._probed_tables.add(series.table)
-                if series.endpoint in self._via:
-                    self._probed_tables.add(series.table.rpartition("/")[2])
             return
         for reading in entry.readings:
             series, (good, bad, excluded) = reading.series, sum_by_kind(reading.counts)
@@ -147,8 +143,8 @@ class RequestFailureDetector:
         if not self.counter_set.is_tick_due(at):
             return []
         tick = self.counter_set.tick(at)
-        events = self.incidents.evaluate(tick, self.counter_set)
-        watched = {*tick.tables.rows.tolist(), *(row for alert in self.incidents.open for row in alert.rows.tolist())}
+        events = self.alerts.evaluate(tick, self.counter_set)
+        watched = {*tick.tables.rows.tolist(), *(row for alert in self.alerts.open for row in alert.rows.tolist())}
         keep = {(self.counter_set.table_index.tables[row // 2], row % 2) for row in watched}
         self._failure_reports = {key: reports for key, reports in self._failure_reports.items() if key in keep}
         return events
@@ -187,11 +183,11 @@ class RequestFailureDetector:
         if self._cause_ids(alert, incident, at):
             alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
             return True
-        return any(other.state == "open" and other.scope == incident.scope for other in self.incidents.all_incidents)
+        return any(other.state == "open" and other.scope == incident.scope for other in self.alerts.all_incidents)
 
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
-        alert = self.incidents.alert_of(incident)
+        alert = self.alerts.alert_of(incident)
         return self._cause_ids(alert, incident, at) if alert else []
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
@@ -201,7 +197,7 @@ class RequestFailureDetector:
         """
         incident = alert.with_recent_ratio(incident, self.counter_set)
         incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
-        own_ids = self.incidents.ids_of(alert.vantage)
+        own_ids = self.alerts.ids_of(alert.vantage)
         others = (
             triaged.view(triaged.incident)
             for triaged in self._triage.incidents.values()
@@ -228,23 +224,37 @@ class RequestFailureDetector:
             asked_at=incident.opened_at,
             incident=incident,
         )
-        self.incidents.open.append(alert)
+        self.alerts.open.append(alert)
+
+    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:  # noqa: ARG002
+        """Close an incident on request, as of the last tick."""
+        return self.alerts.resolve(incident_id, self.counter_set, reason)
+
+    def incidents(self) -> list[Incident]:
+        """Return the open and the recently closed incidents."""
+        return list(self.alerts.all_incidents)
+
+    def slow_to_detect(self) -> list[dict[str, object]]:
+        """List the tables whose outage would take long to detect."""
+        return slow_to_detect_tables(self.counter_set)
+
+    def set_back(self, seconds: int) -> None:
+        """Shift the counts back by whole ticks, after the clock was set back."""
+        self.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
         return {
             "fleet": self.counter_set.state(),
-            "incidents": self.incidents.state(),
+            "incidents": self.alerts.state(),
             "failing": [[*key, reports] for key, reports in self._failure_reports.items()],
-            "asked": sorted(self._probed_tables),
             "tell_attempts": sorted(self._attempt_reporters),
         }
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self.counter_set.load(state["fleet"])
-        self.incidents.load(state["incidents"])
-        self._probed_tables = set(state["asked"])
+        self.alerts.load(state["incidents"])
         failing = msgspec.convert(state["failing"], list[tuple[str, int, FailureReports]])
         self._failure_reports = {(table, side): reports for table, side, reports in failing}
         self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}

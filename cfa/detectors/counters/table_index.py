@@ -64,6 +64,15 @@ class TableIndex:
             self._vantages = np.array(self.vantage, np.int64)
         return self._vantages
 
+    def counted_by(self, subject: int) -> Vantage:
+        """Return who counts a subject's requests."""
+        return VANTAGES[self.vantage[subject]]
+
+    @property
+    def is_server(self) -> NDArray[np.bool_]:
+        """For each subject, whether servers count it."""
+        return np.asarray(self.vantages == VANTAGES.index(Vantage.SERVER))
+
     def find_subject(self, vantage: Vantage, table: str) -> int | None:
         """Return the subject number of a table for a vantage, or None if it is unknown."""
         return self.number_of[VANTAGES.index(vantage)].get(table)

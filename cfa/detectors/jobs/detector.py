@@ -206,6 +206,10 @@ class JobDetector:
             self.jobs[name].dismiss_failure(at)
         return [self._close(name, reason, at) for name in services]
 
+    def incidents(self) -> list[Incident]:
+        """Return the open incidents, and each job's last closed one."""
+        return [*self.open.values(), *self.closed.values()]
+
     def state(self) -> _StoredState:
         """Return the state to store in a snapshot."""
         closed = {name: incident for name, incident in self.closed.items() if name in self._schedules}

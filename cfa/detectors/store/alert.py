@@ -23,7 +23,6 @@ from cfa.incidents.lifecycle import AlarmState
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import Cube
 from cfa.statistics.impact import FailureRun, latest_failure_run
-from fivenines_core.wire.observation import OperationClass
 
 MAX_EXAMPLES = 5
 
@@ -104,7 +103,7 @@ class ProbeAlertCounts:
             self.looks += bad
             self.failed_looks += bad
         path = cube.paths[path_index]
-        if not row["confirm"] or path.operation == OperationClass.CHECK:
+        if not row["confirm"]:
             self.samples += bad
         self.bad_hosts[path.host] += bad
         self.sides[path.side] += bad

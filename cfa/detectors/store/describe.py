@@ -16,7 +16,6 @@ from cfa.detectors.servers.finding import FailureBreakdown, classify_failure, de
 from cfa.detectors.servers.server_view import failures_reaching_servers, is_unanswered, side_of
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.recovery import failure_ratio_upper_bound
 from cfa.detectors.store.scan import scope_mask
 from cfa.detectors.store.service_summary import failure_headline, services_of
 from cfa.incidents.incident import (
@@ -38,7 +37,7 @@ from cfa.statistics.impact import (
     max_failures_in_burst,
     projected_budget_burn,
 )
-from cfa.statistics.objective import jeffreys_interval
+from cfa.statistics.objective import failure_ratio_upper_bound, jeffreys_interval
 from fivenines_core.model.formatting import join_names, percent, time_of_day
 
 MIN_SIDE_RATIO = 0.2

@@ -35,11 +35,6 @@ def successes_needed(failure_ratio: float, returns: int = 0, rate_multiplier: fl
     return log(1 / error_probability) / max(failure_ratio / 10, min(CLEAR_FLOOR, failure_ratio), 1e-9)
 
 
-def failure_ratio_upper_bound(successes: int) -> float:
-    """Return the one-sided 95 % upper bound on the failure ratio after ``successes`` attempts without a failure."""
-    return 1 - 0.05 ** (1 / successes) if successes else 1.0
-
-
 def clear_reason(
     *,
     quiet: float,

@@ -23,8 +23,8 @@ def counted(judgement: Evaluator, at: float, outcome: Outcome, count: int) -> li
     """A server counts so many writes, ten seconds are over: the events that follow."""
     reading = Reading(series=SERIES, at=int(at), counts={outcome: count})
     entry = FeedEntry(cursor=1, received_at=at, host="a", zone="az1", vantage=Vantage.SERVER, readings=(reading,))
-    judgement.counters.ingest(entry)
-    return [event.event for event in judgement.counters.evaluate(at + 10)]
+    judgement.require_counters().ingest(entry)
+    return [event.event for event in judgement.require_counters().evaluate(at + 10)]
 
 
 @pytest.mark.slow
@@ -36,7 +36,7 @@ def test_an_outage_is_seen_when_it_is_said_to_be(gap: float) -> None:
     for _ in range(round(min(86_400, 400 * step) / step)):
         assert counted(judgement, at, Outcome.SUCCESS, count) == []
         at += step
-    fleet = judgement.counters.counter_set
+    fleet = judgement.require_counters().counter_set
     said, began = float(outage_detection_seconds(fleet, np.array([1]))[0]), at
     while not counted(judgement, at, Outcome.SERVER_FAULT, count):
         at += step
@@ -51,7 +51,10 @@ def test_nobody_asks_nothing_is_seen() -> None:
     judgement = Evaluator(CfaConfig())
     for n in range(10):
         counted(judgement, BEGIN + 10.0 * n, Outcome.SUCCESS, 100)
-    assert table_view(judgement.counters.counter_set, 0)["outage_seen_after_seconds"] == {"read": None, "write": 30}
+    assert table_view(judgement.require_counters().counter_set, 0)["outage_seen_after_seconds"] == {
+        "read": None,
+        "write": 30,
+    }
 
 
 @pytest.mark.parametrize(
