@@ -2,8 +2,9 @@
 
 import pytest
 
-from cfa.detectors.store.recovery import clear_reason, failure_ratio_upper_bound, quiet_seconds_needed, successes_needed
+from cfa.detectors.store.recovery import clear_reason, quiet_seconds_needed, successes_needed
 from cfa.incidents.lifecycle import TRANSITIONS, AlarmSignal, AlarmState, incident_id, transition
+from cfa.statistics.objective import failure_ratio_upper_bound
 
 
 def test_every_pair_has_an_answer() -> None:
