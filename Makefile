@@ -40,8 +40,11 @@ wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed
 prove: prove-simulated prove-live  ## every simulated drill, 60 seeds, 2,000 worlds, the model checker (needs spin and gcc), kill and upgrade runs
 
 # These proofs need no real clock, so they can run at low priority beside other work.
-SIMULATED := tests/simulation tests/cluster/test_specification.py tests/cluster/test_replication_simulation.py \
-	tests/dashboards/test_rules.py tests/cfa/test_one_day.py tests/fivenines/test_regions.py tests/worlds
+SIMULATED := tests/cfa/engine/test_clock_and_restart_faults.py tests/cluster/replication/test_simulation.py \
+	tests/cluster/test_specification.py tests/dashboards/rules/test_rules.py \
+	tests/fivenines/practice/checkers tests/fivenines/practice/simulated_stack \
+	tests/fivenines/practice/simulated_store tests/fivenines/practice/test_regions.py \
+	tests/fivenines/simulation tests/worlds
 
 prove-simulated: SEEDS = 60
 prove-simulated: .venv/dev.ok

@@ -20,7 +20,7 @@ from cfa.config import CfaConfig
 from cfa.feeds.port import Feed
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
-from tests.cfa.services import failure
+from tests.cfa.service_world import failure
 from tests.ports import free_port
 
 CADENCE_SECONDS = 60

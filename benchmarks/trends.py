@@ -39,7 +39,7 @@ from fivenines.config import load
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
-from tests.cfa.checks.story import Story, down
+from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
 from tests.ports import free_port
 

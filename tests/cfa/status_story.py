@@ -7,7 +7,7 @@ from cfa.incidents.silence import Mute
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.planned import excluded_windows
-from tests.cfa.checks.story import Story
+from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
 
 

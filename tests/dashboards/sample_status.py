@@ -9,7 +9,7 @@ from dashboards import status
 from dashboards.config import ConsoleConfig
 from dashboards.status.routes import StatusPage
 from fivenines_core.io.responses import json_response
-from tests.cfa.checks.story import down
+from tests.cfa.detectors.checks.story import down
 from tests.cfa.shell_world import serving
 from tests.cfa.status_story import StatusStory
 from tests.cfa.world import START

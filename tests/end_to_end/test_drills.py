@@ -1,6 +1,6 @@
 """Game days on the running stack: hard faults page with the right scope, what heals itself wakes nobody.
 
-The time limits here only end a test that hangs. The real ones are checked in virtual time, in tests/simulation.
+The time limits here only end a test that hangs. The real ones are checked in virtual time, in tests/fivenines/simulation.
 """
 
 import itertools

@@ -24,8 +24,8 @@ from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS
 from tests.collector.bulk.frames import NOW, counts, names, open_store
-from tests.collector.history_samples import DAY, SERIES
-from tests.collector.test_keeping import World
+from tests.collector.history.history_samples import DAY, SERIES
+from tests.collector.ledger.test_sealing import World
 
 
 async def keep_a_day(folder):

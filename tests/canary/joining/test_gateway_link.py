@@ -12,7 +12,7 @@ from canary.joining.gateway_link import GatewayError, GatewayLink, TokenRefused,
 from collector.gateway.boards import Workload
 from fivenines_core.model.join_token import pin_of
 from fivenines_core.wire.assignment import Assignment, GatewayAddress
-from tests.canary.joining.scene import token_of
+from tests.canary.joining.support import token_of
 from tests.canary.kinds.connecting import started
 from tests.canary.world import certificate
 from tests.collector.gateway.centre import Centre

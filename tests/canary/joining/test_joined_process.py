@@ -13,7 +13,7 @@ from canary.joining.folder import JoinedFolder, JoinError
 from collector.gateway import routes
 from fivenines_core.wire.assignment import GatewayAddress
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
-from tests.canary.joining.scene import assign, counts, joined, reports, token_of
+from tests.canary.joining.support import assign, counts, joined, reports, token_of
 from tests.canary.world import ADDRESSES, collector_server, store_server
 from tests.collector.gateway.centre import Centre, until
 from tests.ports import free_port

@@ -14,7 +14,7 @@ from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.state.database import StateStore
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Health
-from tests.cfa.checks.story import Story
+from tests.cfa.detectors.checks.story import Story
 from tests.cfa.shell_world import running, serving
 from tests.cfa.world import START
 

@@ -13,7 +13,7 @@ from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, inte
 from cfa.messages.titles import title_of
 from fivenines.config import ConfigError, parse
 from fivenines.embedded.resolved import SHORTHAND_SECTIONS
-from tests.cfa.checks.story import Story, down, team
+from tests.cfa.detectors.checks.story import Story, down, team
 
 OPS, WEB, BOSS, IDLE = (f"team-{name}-webhook" for name in ("ops", "web", "boss", "idle"))
 TEAMS = {

@@ -15,9 +15,9 @@ from fivenines_core.wire.canary_report import UnusableCheck
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, Series, TargetState, Unobserved
 from tests.cfa import world
-from tests.cfa.checks.story import Story, down
-from tests.cfa.fleet.story import FleetStory
-from tests.cfa.jobs.story import DAY, HOUR, NIGHTLY, JobStory
+from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.detectors.fleet.story import FleetStory
+from tests.cfa.detectors.jobs.story import DAY, HOUR, NIGHTLY, JobStory
 from tests.cfa.world import START, ZONES, World
 
 CONSOLE = "https://mon.example"

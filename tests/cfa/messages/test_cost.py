@@ -3,7 +3,7 @@
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
 from cfa.messages.narrowing import narrowed
-from tests.cfa.checks.story import Story, down
+from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import ZONES
 
 

@@ -7,7 +7,7 @@ import pytest
 from cfa.messages.compose import compose, describe_incident
 from cfa.messages.message import MessageContext
 from fivenines_core.model.formatting import local_time
-from tests.cfa.checks.story import Story, down
+from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.messages.scenarios import CONSOLE
 from tests.cfa.world import START, ZONES
 

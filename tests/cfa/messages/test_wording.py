@@ -12,9 +12,9 @@ from cfa.messages.titles import title_of
 from cfa.messages.view import incident_view
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.reasons import REASONS, phrase_of, step_of
-from tests.cfa.checks.story import Story, down
+from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.messages.scenarios import CONSOLE, notifications, notified
-from tests.cfa.services import feed
+from tests.cfa.service_world import feed
 from tests.cfa.world import START, ZONES
 
 JARGON = re.compile(

@@ -22,8 +22,8 @@ from cfa.state.database import StateStore
 from dashboards.config import ConsoleConfig
 from dashboards.console import app as console
 from fivenines_core.io.listener import listening
-from tests.cfa.checks.story import Story
 from tests.cfa.delivery.site import Site
+from tests.cfa.detectors.checks.story import Story
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.shell_world import FakeCollector, eventually, running, serving
 from tests.ports import free_port

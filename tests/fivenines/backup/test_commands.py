@@ -14,7 +14,7 @@ import pytest
 from collector.ledger.ledger import Ledger
 from fivenines.backup.archive import CHECKSUM_NAME, MANIFEST_NAME
 from fivenines_core.io.data_folder import lock
-from tests.collector.ledger_samples import stored_counts
+from tests.collector.ledger.ledger_samples import stored_counts
 from tests.collector.samples import make_batch
 
 pytestmark = pytest.mark.slow

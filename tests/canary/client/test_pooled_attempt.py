@@ -1,0 +1,67 @@
+"""An attempt over an open connection learns what any attempt learns, and is only made where it can be."""
+
+import asyncio
+from collections.abc import Callable
+
+from canary.client.faults import Fault
+from canary.client.pooled_attempt import PooledAttempt
+from fivenines_core.wire.observation import Connection, Phase
+from tests.canary.client.test_attempt import Bench, bench
+
+
+async def landed(world: Bench, *, seconds: float = 2.0, meanwhile: Callable[[], None] = lambda: None) -> PooledAttempt:
+    """A pooled attempt that has started and come to its end."""
+    over = asyncio.Event()
+    pooled = world.asker.prepare(world.request(Connection.POOLED, seconds=seconds), over.set)
+    assert pooled is not None
+    assert pooled.start()
+    meanwhile()
+    await asyncio.wait_for(over.wait(), 5)
+    return pooled
+
+
+async def test_a_pooled_attempt_learns_what_any_attempt_learns() -> None:
+    """Status, headers, body, address and time; the connection is there for the next one."""
+    async with bench() as world:
+        first = await world.ask(Connection.POOLED)
+        trace = (await landed(world)).trace("mine")
+        assert (trace.verdict, trace.status, trace.headers, trace.body) == (None, 200, first.headers, first.body)
+        assert (trace.address, trace.phase, trace.call_id) == (first.address, Phase.HTTP, "mine")
+        assert (trace.http_ms or 0) > 0
+        await landed(world)
+        assert world.store.connections == 1
+
+
+async def test_a_pooled_attempt_fails_in_the_words_of_any_attempt() -> None:
+    """A deadline, and a peer that hangs up; neither connection is used again."""
+    async with bench() as world:
+        await world.ask(Connection.POOLED)
+        world.store.mode = "hang"
+        late = (await landed(world, seconds=0.05)).trace("mine")
+        assert late.verdict is not None
+        assert (late.verdict.reason, late.verdict.phase) == ("deadline", Phase.WAIT)
+        world.store.mode = "ok"
+        await world.ask(Connection.POOLED)
+        world.store.mode = "cut"
+        cut = (await landed(world)).trace("mine")
+        assert cut.verdict is not None
+        assert cut.verdict.reason in {"connection_closed", "connection_reset"}
+        pooled = world.asker.prepare(world.request(Connection.POOLED), lambda: None)
+        assert pooled is not None
+        assert not pooled.start(), "no connection is open"
+
+
+async def test_what_takes_more_than_a_message_is_not_prepared() -> None:
+    """Before the addresses are known, on fresh connections, under a fault, and when it is too late, nothing is started."""
+    async with bench() as world:
+        assert world.asker.prepare(world.request(Connection.POOLED), lambda: None) is None
+        await world.ask(Connection.POOLED)
+        assert world.asker.prepare(world.request(Connection.FRESH), lambda: None) is None
+        late = world.asker.prepare(world.request(Connection.POOLED, seconds=0.0), lambda: None)
+        faulty = world.asker.prepare(world.request(Connection.POOLED), lambda: None)
+        assert late is not None
+        assert faulty is not None
+        await asyncio.sleep(0.05)
+        assert not late.start()
+        world.faults["f"] = Fault(kind="canary_sick", canary="az1-canary-1")  # type: ignore[call-arg]
+        assert not faulty.start()

@@ -1,0 +1,123 @@
+"""Several DynamoDB services in one canary: each with its own table, keys and credentials."""
+
+import time
+from pathlib import Path
+
+import pytest
+
+from canary.config import CanaryConfig, EndpointConfig
+from canary.config.tables import tables
+from canary.dynamodb import old_items
+from canary.dynamodb.items import ItemValue, as_item
+from fivenines_core.wire.observation import OperationClass, Outcome
+from tests.canary.running.test_process import FakeStore, collector_server, config, dns_server, free_ports, store_server
+from tests.canary.running.test_process import running as canary
+
+
+def test_what_an_endpoint_leaves_out_all_share() -> None:
+    """Endpoints of one service, table and key are asked about the same items; the single settings are the default."""
+    own = {"service": "carts", "table": "probe", "access_key_id": "AKIDOTHER", "secret_access_key_file": Path("other")}
+    endpoints = (
+        EndpointConfig(name="standard", host="a.test"),
+        EndpointConfig(name="carts", host="b.test", signing_region="eu-west-1", **own),
+        EndpointConfig(name="fips", host="c.test"),
+    )
+    settings = CanaryConfig(endpoints=endpoints, secret_access_key_file=Path("key"))
+    bundled, carts = tables(settings)
+    assert (bundled.label, [endpoint.name for endpoint in bundled.endpoints]) == ("canary", ["standard", "fips"])
+    assert (bundled.key.access_key_id, bundled.key.secret_access_key_file) == ("fivenines", Path("key"))
+    assert (carts.label, carts.name, carts.key.region) == ("carts/probe", "probe", "eu-west-1")
+    assert (carts.key.access_key_id, carts.key.secret_access_key_file) == ("AKIDOTHER", Path("other"))
+
+
+@pytest.mark.parametrize(
+    ("host", "region"),
+    [
+        ("dynamodb.eu-west-1.amazonaws.com", "eu-west-1"),
+        ("dynamodb-fips.us-gov-west-1.amazonaws.com", "us-gov-west-1"),
+        ("123456789012.ddb.us-east-1.amazonaws.com", "us-east-1"),
+        ("dynamodb.cn-north-1.amazonaws.com.cn", "cn-north-1"),
+        ("dynamodb.us-east-2.api.aws", "us-east-2"),
+        ("vpce-1a2b3c4d-5e6f.dynamodb.eu-west-1.vpce.amazonaws.com", "eu-west-1"),
+        ("vpce-1a2b3c4d-5e6f-us-east-1a.dynamodb.us-east-1.vpce.amazonaws.com", "us-east-1"),
+        ("dynamodb.eusc-de-east-1.amazonaws.eu", "eusc-de-east-1"),
+        ("dynamodb.cn-north-1.api.amazonwebservices.com.cn", "cn-north-1"),
+        ("DynamoDB.eu-west-1.amazonaws.com.", "eu-west-1"),
+        ("dynamodb.eu-west-1.amazonaws.com.example", "local"),
+        ("alternator.example", "local"),
+    ],
+)
+def test_an_aws_endpoint_says_its_region(host: str, region: str) -> None:
+    """Unless it is configured."""
+    endpoints = (EndpointConfig(name="it", host=host),)
+    assert tables(CanaryConfig(endpoints=endpoints))[0].key.region == region
+    assert tables(CanaryConfig(endpoints=endpoints, signing_region="mine"))[0].key.region == "mine"
+
+
+def test_canaries_of_two_regions_write_no_item_of_one_another() -> None:
+    """Set up alike, beside two replicas of one global table; or beside the same, in regions of their own."""
+    hosts = ("dynamodb.eu-west-1.amazonaws.com", "dynamodb.us-east-1.amazonaws.com")
+    named = {
+        tables(CanaryConfig(region=region, endpoints=(EndpointConfig(name="standard", host=host),)))[0].region
+        for region in ("local", "north")
+        for host in hosts
+    }
+    assert len(named) == 4
+
+
+async def test_what_earlier_versions_have_left_is_removed_once_nobody_writes_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Items whose names do not begin with the region; a canary that is not updated yet keeps its own."""
+    monkeypatch.setattr(old_items, "LOOK_SECONDS", 0.05)
+    left, kept = ("canary-0", "az1-canary-1/standard/fresh/main"), ("canary-0", "az1-canary-1/standard/pooled/main")
+    async with dns_server() as dns, store_server() as store, collector_server() as told:
+        for key, days in ((left, 8), (kept, 1)):
+            store.items[key] = as_item(key, ItemValue(1, "boot", written_ms=int((time.time() - days * 86400) * 1000)))
+        async with canary(config(dns, store, (told.url,), free_ports())):
+            await told.until(lambda: left not in store.items)
+            assert kept in store.items
+            store.items[kept] = as_item(kept, ItemValue(1, "boot"))
+            await told.until(lambda: kept not in store.items)
+
+
+@pytest.mark.slow
+async def test_each_service_is_asked_about_its_own_table_and_counted_under_its_name() -> None:
+    """Two stores, two tables, two access keys, one host; one that is down holds up no other."""
+    async with dns_server() as dns, store_server() as first, store_server() as second, collector_server() as told:
+        own = {"tls": False, "addresses": ("127.77.4.1",)}
+        endpoints = (
+            EndpointConfig(name="one", host="one.test", port=first.port, service="carts", **own),
+            EndpointConfig(
+                name="two",
+                host="two.test",
+                port=second.port,
+                service="users",
+                table="probe",
+                access_key_id="TWO",
+                **own,
+            ),
+            EndpointConfig(name="down", host="down.test", port=9, service="dead", **own),
+        )
+        alone = {"endpoints": endpoints, "zones": ("az1",), "hosts_per_zone": 1}
+        async with canary(config(dns, first, (told.url,), free_ports(), **alone), "az1"):
+
+            def counted() -> set[tuple[str, str | None]]:
+                return {(one.series.table, one.series.endpoint) for one in told.readings()}
+
+            expected = {("carts/canary", "one"), ("users/probe", "two"), ("dead/canary", "down")}
+            await told.until(lambda: counted() == expected, 30.0)
+    refused = {f.table for one in told.readings() for f in one.failures if f.reason == "connect_refused"}
+    assert refused == {"dead/canary"}
+    good = {one.series.table for one in told.readings() if one.counts.get(Outcome.SUCCESS)}
+    assert good == {"carts/canary", "users/probe"}
+    assert {one.series.operation for one in told.readings()} >= {OperationClass.WRITE, OperationClass.STRONG_READ}
+    assert (asked_of(first), asked_of(second)) == ({("canary", "fivenines")}, {("probe", "TWO")})
+
+
+def asked_of(store: FakeStore) -> set[tuple[str, str]]:
+    """Tables and access keys."""
+    return {
+        (parameters["TableName"], headers["authorization"].partition("Credential=")[2].partition("/")[0])
+        for _, headers, parameters in store.requests
+    }

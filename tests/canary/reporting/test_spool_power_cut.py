@@ -1,0 +1,60 @@
+"""A spool with ``fsync`` after a power cut: only what was synced is left, names as well as contents."""
+
+import os
+import stat
+from pathlib import Path
+
+import pytest
+
+from canary.reporting.spool_files import DiskStore
+from tests.canary.reporting.test_spool import second
+from tests.canary.reporting.test_spool_streams import Ledger, drain, kill, life
+
+
+class Platter:
+    """What fsync(2) has promised of all below ``root``: a file's content and a folder's names, each as of its own last sync."""
+
+    def __init__(self, root: Path) -> None:
+        self._root = root
+        self._synced: dict[int, bytes | dict[str, int]] = {root.stat().st_ino: {}}
+
+    def sync(self, fd: int) -> None:
+        """In place of ``os.fsync`` and ``os.fdatasync``."""
+        status = os.fstat(fd)
+        (path,) = (one for one in (self._root, *self._root.rglob("*")) if one.stat().st_ino == status.st_ino)
+        is_folder = stat.S_ISDIR(status.st_mode)
+        self._synced[status.st_ino] = (
+            {one.name: one.stat().st_ino for one in path.iterdir()} if is_folder else path.read_bytes()
+        )
+
+    def restore(self, to: Path, inode: int | None = None) -> None:
+        """Write what is left to ``to``."""
+        found = self._synced.get(self._root.stat().st_ino if inode is None else inode, b"")
+        if isinstance(found, bytes):
+            to.write_bytes(found)
+            return
+        to.mkdir()
+        for name, one in found.items():
+            self.restore(to / name, one)
+
+
+def test_reports_survive_a_power_cut(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """What waits in the queue and what was offered are both there afterwards, in a spool whose folders were new."""
+    before, after = tmp_path / "before", tmp_path / "after"
+    before.mkdir()
+    platter = Platter(before)
+    monkeypatch.setattr(os, "fsync", platter.sync)
+    monkeypatch.setattr(os, "fdatasync", platter.sync)
+    store = DiskStore(before / "spool" / "host", max_bytes=1 << 20, fsync=True)
+    spool = life(store, "b1", ("a",))
+    spool.add(second(1), None, 1.0)
+    assert spool.next(1.0, 0) is not None
+    spool.failed(0, doubtful=True)
+    for at in (2, 3):
+        spool.add(second(at), None, float(at))
+    platter.restore(after)
+    kill(store)
+    store, ledgers = DiskStore(after / "spool" / "host", max_bytes=1 << 20), {"a": Ledger()}
+    drain(life(store, "b2", ("a",)), ledgers, 9.0)
+    kill(store)
+    assert ledgers["a"].seconds == {1: 1, 2: 1, 3: 1}

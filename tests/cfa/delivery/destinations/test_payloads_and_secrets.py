@@ -1,0 +1,296 @@
+"""PagerDuty, Slack, signed webhooks, mail and Apprise: what each receives, and that no secret is ever told."""
+
+import hashlib
+import hmac
+import logging
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from aiohttp import web
+from pydantic import ValidationError
+
+from cfa.config import CfaConfig
+from cfa.config.destinations import Destination, SmtpConfig, checked_url
+from cfa.delivery.destinations import by_apprise
+from cfa.delivery.destinations.by_apprise import AppriseDestination
+from cfa.delivery.destinations.http import parse_retry_after
+from cfa.delivery.destinations.mail import SmtpDestination, build_mail
+from cfa.delivery.destinations.pagerduty import PagerDutyDestination
+from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.slack import SlackDestination
+from cfa.delivery.destinations.webhook import SIGNATURE, WebhookDestination
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification, PagerEvent
+from cfa.messages.labels import alert_labels
+from cfa.messages.message import MessageContext
+from tests.cfa.delivery.destinations.pages import reword
+from tests.cfa.mail_server import Mailbox, mail_server
+from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
+
+CONSOLE = "http://console.test:8080"
+CONTEXT = MessageContext(CONSOLE)
+OVER = incident(state="closed", closed_at=EPOCH + 60, closed_reason="recovered")
+
+
+def notification(word: Any = "trigger", n: int = 1, one: Incident | None = None) -> Notification:
+    about = one or incident()
+    labels = alert_labels(incident(), "local")
+    return Notification(incident=about, notify=word, n=n, destination="x", at=EPOCH, reason="evidence", labels=labels)
+
+
+def written(folder: Path, text: str, name: str = "secret") -> Path:
+    path = folder / name
+    path.write_text(f"{text}\n")
+    return path
+
+
+async def test_pagerduty_has_one_incident_from_trigger_to_resolve(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Trigger, update, acknowledgement and resolve have one dedup_key, and PagerDuty's bounds are kept."""
+    receiver = Receiver(status=202)
+    key = written(tmp_path, "R0UT1NG")
+    async with serving(receiver.application()) as url:
+        place = PagerDutyDestination("pagerduty", key, CONTEXT, url)
+        reword(monkeypatch, title="x" * 3000)
+        taken = replace(incident(), acknowledged_at=EPOCH + 5, acknowledged_by="ann")
+        for one in (
+            notification(),
+            notification("update"),
+            notification("update", 2, taken),
+            replace(notification("resolve", one=OVER), events=(PagerEvent("resolve"),)),
+        ):
+            await place.send(one, EPOCH)
+        await place.close()
+    assert [one["event_action"] for one in receiver.got] == ["trigger", "trigger", "acknowledge", "resolve"]
+    assert {one["dedup_key"] for one in receiver.got} == {"i-one"}
+    assert {one["routing_key"] for one in receiver.got} == {"R0UT1NG"}
+    payload = receiver.got[0]["payload"]
+    assert len(payload["summary"]) == 1024
+    assert (payload["severity"], payload["source"]) == ("critical", "zone az1")
+    assert f"{CONSOLE}/incidents/i-one" in payload["custom_details"]["page"]
+    assert receiver.got[0]["links"][0]["href"] == f"{CONSOLE}/incidents/i-one"
+
+
+@pytest.mark.parametrize(("status", "for_good"), [(400, True), (403, True), (429, False), (500, False)])
+async def test_a_refusal_for_good_is_told_from_one_for_now(tmp_path: Path, status: int, for_good: bool) -> None:
+    """400 will be refused again, 429 and 500 may not be; the reason does not hold the key."""
+    async with serving(Receiver(status=status).application()) as url:
+        place = PagerDutyDestination("pagerduty", written(tmp_path, "R0UT1NG"), CONTEXT, url)
+        with pytest.raises(DeliveryFailed, match=f"HTTP {status}") as caught:
+            await place.send(notification(), EPOCH)
+        await place.close()
+    assert caught.value.permanent is for_good
+    assert "R0UT1NG" not in str(caught.value)
+
+
+async def test_a_destination_that_asks_to_be_left_alone_is_left_alone(tmp_path: Path) -> None:
+    """``Retry-After`` of a 429 is known to the outbox, within bounds; anything else in it is not believed."""
+
+    class Busy(Receiver):
+        after = "17"
+
+        async def take(self, request: Any) -> web.Response:
+            return web.Response(status=429, headers={"Retry-After": self.after})
+
+    busy = Busy()
+    async with serving(busy.application()) as url:
+        place = WebhookDestination("hook", url, CONTEXT)
+        past = "Sun, 06 Nov 1994 08:49:37 GMT"
+        for busy.after, seconds in (
+            ("17", 17.0),
+            ("1e9", 300.0),
+            ("soon", 0.0),
+            ("-5", 0.0),
+            ("nan", 0.0),
+            (past, 0.0),
+        ):
+            with pytest.raises(DeliveryFailed) as caught:
+                await place.send(notification(), EPOCH)
+            assert (caught.value.wait_seconds, caught.value.permanent) == (seconds, False)
+        await place.close()
+    assert parse_retry_after("Mon, 24 Nov 2025 16:01:00 GMT", EPOCH) == 60.0
+
+
+async def test_a_secret_address_is_in_no_error_and_no_log(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    """A Slack address that does not answer, one that is no address, and one with a password are not repeated."""
+    caplog.set_level(logging.DEBUG)
+    for text in ("http://127.77.7.1:1/services/SECRET", "SECRET", "https://user:SECRET@slack.test/x"):
+        place = SlackDestination("slack", written(tmp_path, text), CONTEXT)
+        with pytest.raises(DeliveryFailed) as caught:
+            await place.send(notification(), EPOCH)
+        await place.close()
+        assert "SECRET" not in str(caught.value)
+    assert "SECRET" not in caplog.text
+
+
+async def test_a_signed_webhook_is_verified_as_the_documentation_says(tmp_path: Path) -> None:
+    """HMAC-SHA256 over time and body under the file's secret; a changed body or an old time does not pass."""
+    bodies: list[tuple[bytes, str]] = []
+
+    class Keeping(Receiver):
+        async def take(self, request: Any) -> Any:
+            bodies.append((await request.read(), request.headers[SIGNATURE]))
+            return await super().take(request)
+
+    async with serving(Keeping().application()) as url:
+        place = WebhookDestination("hook", url, CONTEXT, secret_file=written(tmp_path, "k3y"))
+        await place.send(notification(), EPOCH)
+        await place.close()
+    body, header = bodies[0]
+    assert verified(b"k3y", body, header, EPOCH + 10)
+    assert not verified(b"k3y", body + b" ", header, EPOCH + 10)
+    assert not verified(b"other", body, header, EPOCH + 10)
+    assert not verified(b"k3y", body, header, EPOCH + 1000)
+
+
+def verified(key: bytes, body: bytes, header: str, now: float) -> bool:
+    """The snippet of docs/reference/destinations.md."""
+    fields = dict(part.split("=", 1) for part in header.split(","))
+    expected = hmac.new(key, fields["t"].encode() + b"." + body, hashlib.sha256).hexdigest()
+    return hmac.compare_digest(expected, fields["v1"]) and abs(now - int(fields["t"])) <= 300
+
+
+def smtp(address: tuple[str, int], security: str, folder: Path, **changes: Any) -> SmtpConfig:
+    known: dict[str, Any] = {"host": address[0], "port": address[1], "security": security, "sender": "cfa@example.org"}
+    if security != "plain":
+        login = {"username": "fivenines", "password_file": written(folder, "s3cret", "password")}
+        known |= {"ca_file": folder / "mail.pem", **login}
+    return SmtpConfig(**{**known, "recipients": ("night@example.org",), **changes})
+
+
+@pytest.mark.filterwarnings("ignore:Requiring AUTH:UserWarning")
+@pytest.mark.parametrize("security", ["plain", "starttls", "tls"])
+async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: str) -> None:
+    """At a real server, by each kind of connection: all answer the first under its subject; a repeated message has the same id."""
+    mailbox = Mailbox()
+    async with mail_server(mailbox, tmp_path, security) as address:
+        place = SmtpDestination("mail", smtp(address, security, tmp_path), CONTEXT)
+        page = replace(notification(), title="shop, az1: HTTP 500 on POST /orders")
+        ticket_labels = {**page.labels, "severity": "ticket"}
+        over = replace(page, notify="resolve", incident=replace(OVER, summary="shop: HTTP 503 on 3 checks"))
+        for one in (replace(page, notify="ticket", labels=ticket_labels), page, page, over):
+            await place.send(one, EPOCH)
+        await place.send_together([notification(), notification("resolve", one=OVER)], EPOCH)
+    ticket, trigger, again, resolve, both = mailbox.mails
+    assert trigger["Message-ID"] == again["Message-ID"]
+    assert len({mail["Message-ID"] for mail in mailbox.mails}) == 4
+    assert [mail["In-Reply-To"] for mail in (ticket, trigger, resolve, both)] == [
+        None, ticket["Message-ID"], trigger["Message-ID"], None,
+    ]  # fmt: skip
+    assert resolve["References"].split() == [ticket["Message-ID"], trigger["Message-ID"]]
+    assert trigger["Subject"] == "PAGE shop, az1: HTTP 500 on POST /orders"
+    assert (resolve["Subject"], ticket["Subject"][:6]) == (f"Re: {trigger['Subject']}", "TICKET")
+    assert resolve.get_body(("plain",)).get_content().startswith("RESOLVED ")
+    assert trigger["X-Fivenines-Alert"] == "CustomerFacingAlarm"
+    assert both["Message-ID"] != trigger["Message-ID"]
+    assert both["Subject"].strip().startswith("RESOLVED (+1 more) ")
+    assert f"{CONSOLE}/incidents/i-one" in trigger.get_body(("plain",)).get_content()
+    assert mailbox.encrypted == [security != "plain"] * 5
+
+
+async def test_whom_a_mail_has_not_reached_is_known(tmp_path: Path) -> None:
+    """Deferred recipients are left to be tried again, alone; one refused for good is a remark; nobody reached is a failure."""
+    recipients = ("ann@x.test", "ben@x.test", "eve@x.test")
+    mailbox = Mailbox(refuses_for={"ben@x.test": "450 4.2.0 greylisted", "eve@x.test": "550 5.1.1 unknown"})
+    async with mail_server(mailbox, tmp_path) as address:
+        place = SmtpDestination("mail", smtp(address, "plain", tmp_path, recipients=recipients), CONTEXT)
+        with pytest.raises(DeliveryFailed, match="450 4") as deferred:
+            await place.send(notification(), EPOCH)
+        assert (deferred.value.only, deferred.value.permanent) == (("ben@x.test",), False)
+        del mailbox.refuses_for["ben@x.test"]
+        assert await place.send(replace(notification(), only=deferred.value.only), EPOCH) is None
+        assert "eve@x.test: 550" in (await place.send(notification("resolve", one=OVER), EPOCH) or "")
+        mailbox.refuses_for = dict.fromkeys(recipients, "550 5.7.1 not you")
+        with pytest.raises(DeliveryFailed, match="550") as refused:
+            await place.send(notification(), EPOCH)
+        assert (refused.value.only, refused.value.permanent) == ((), True)
+    assert mailbox.reached == [["ann@x.test"], ["ben@x.test"], ["ann@x.test", "ben@x.test"]]
+    (name,) = mailbox.greeted
+    assert "." in name.strip("."), "EHLO takes a whole host name or an address literal"
+
+
+async def test_a_mail_server_that_refuses_is_a_failed_delivery(tmp_path: Path) -> None:
+    """A refused mail, a wrong password and an unknown certificate each say so, without the password."""
+    async with mail_server(Mailbox(refuses="552 too much"), tmp_path) as address:
+        with pytest.raises(DeliveryFailed, match="552") as caught:
+            await SmtpDestination("mail", smtp(address, "plain", tmp_path), CONTEXT).send(notification(), EPOCH)
+        assert caught.value.permanent
+    async with mail_server(Mailbox(), tmp_path, "starttls") as address:
+        config = smtp(address, "starttls", tmp_path)
+        written(tmp_path, "wr0ng", "password")
+        with pytest.raises(DeliveryFailed, match="login") as caught:
+            await SmtpDestination("mail", config, CONTEXT).send(notification(), EPOCH)
+        assert "wr0ng" not in str(caught.value)
+        stranger = smtp(address, "starttls", tmp_path, ca_file=None)
+        with pytest.raises(DeliveryFailed, match=r"(?i)certificate"):
+            await SmtpDestination("mail", stranger, CONTEXT).send(notification(), EPOCH)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
+    """Through the real library: a message arrives; a refused one and an unknown address are failed deliveries without the address."""
+    receiver = Receiver()
+    async with serving(receiver.application()) as url:
+        address = written(tmp_path, url.replace("http://", "json://") + "/SECRET")
+        place = AppriseDestination("apprise", address, CONTEXT)
+        await place.send(notification(), EPOCH)
+        receiver.status = 500
+        with pytest.raises(DeliveryFailed) as refused:
+            await place.send(notification(), EPOCH)
+        written(tmp_path, "SECRET")
+        with pytest.raises(DeliveryFailed) as unknown:
+            await place.send(notification(), EPOCH)
+        await place.close()
+    assert receiver.got[0]["type"] == "failure"
+    assert f"{CONSOLE}/incidents/i-one" in receiver.got[0]["message"]
+    assert "SECRET" not in f"{refused.value}{unknown.value}"
+    assert unknown.value.permanent
+
+
+def test_without_apprise_the_remedy_is_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """The error says what to install."""
+    monkeypatch.setitem(__import__("sys").modules, "apprise", None)
+    with pytest.raises(RuntimeError, match=r"python -m pip install 'apprise>=1.9'"):
+        AppriseDestination("apprise", tmp_path, CONTEXT)
+    assert by_apprise.REMEDY
+
+
+@pytest.mark.parametrize(
+    ("change", "problem"),
+    [
+        ({"kind": "webhook"}, "needs url or url_file"),
+        ({"kind": "webhook", "url": "https://user:hidden@x.test"}, "must not hold a user or a password"),
+        ({"kind": "webhook", "url": "ftp://x.test"}, "is not an http"),
+        ({"kind": "pagerduty", "url": "https://x.test"}, "routing_key_file"),
+        ({"kind": "slack", "url": "https://x.test", "url_file": "x"}, "needs url_file or url"),
+        ({"kind": "webhook", "url": "https://x.test", "group_seconds": 5}, "group_seconds is for"),
+        ({"kind": "webhook", "url": "https://x.test", "fallback": "nobody"}, "no destination is called nobody"),
+    ],
+)
+def test_a_destination_that_cannot_work_is_refused(change: dict[str, Any], problem: str) -> None:
+    """With a reason, and without repeating a password."""
+    with pytest.raises(ValidationError, match=problem) as caught:
+        CfaConfig.model_validate({"destinations": [change]})
+    assert "hidden" not in str(caught.value.errors(include_input=False))
+
+
+def test_mail_in_the_clear_is_for_this_machine_only() -> None:
+    """Plain SMTP to another machine is refused, and so is a line break in an address."""
+    with pytest.raises(ValidationError, match="only for a server on loopback"):
+        SmtpConfig(host="mail.example.org", security="plain", sender="a@b.c", recipients=("d@e.f",))
+    with pytest.raises(ValidationError, match="not a mail address"):
+        SmtpConfig(sender="a@b.c\nBcc: x@y.z", recipients=("d@e.f",))
+    assert checked_url("https://x.test/a") == "https://x.test/a"
+    assert Destination(kind="log").accepted_severities == {"page", "ticket"}
+
+
+def test_pages_of_two_regions_in_the_same_second_are_two_mails() -> None:
+    """A mailbox keeps only one of two mails with the same id."""
+    pages = [replace(notification(), labels={**notification().labels, "region": name}) for name in ("eu", "us")]
+    assert (
+        len({build_mail(page, CONTEXT, "a@example.org", ["b@example.org"], EPOCH)["Message-ID"] for page in pages}) == 2
+    )

@@ -1,0 +1,317 @@
+"""A fire drill goes the way of a real page, is marked as a test, is timed, and is never in the way of a real one."""
+
+import asyncio
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import pytest
+from pydantic import ValidationError
+
+from cfa import process as server
+from cfa.config import CfaConfig
+from cfa.config.destinations import Route
+from cfa.config.fire_drill import FireDrill
+from cfa.delivery.commit import Committer
+from cfa.delivery.destinations.log import log_entry
+from cfa.delivery.fire_drill import (
+    end_drill_if_due,
+    in_time,
+    is_due,
+    next_scope,
+    scheduled_times,
+    start_drill,
+    update_late_tickets,
+)
+from cfa.delivery.fire_drill_runner import FireDrillRunner
+from cfa.delivery.pacing import Pacer
+from cfa.delivery.planning import Planner
+from cfa.delivery.routes import Routes
+from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import DrillDelivery, Notification, PendingNotification
+from cfa.messages.labels import alert_labels
+from cfa.messages.message import MessageContext
+from cfa.state.database import Commit, StateStore
+from tests.cfa.shell_world import (
+    EPOCH,
+    FakeCollector,
+    Receiver,
+    ScriptedJudgement,
+    entry,
+    eventually,
+    incident,
+    running,
+    serving,
+)
+from tests.cfa.test_process import Destination, config_for, get
+
+TUESDAY_TEN = 1_764_064_800.0 + 6 * 86_400  # 2025-12-01 was a Monday
+
+
+def drill(at: float = EPOCH, **scope: str) -> Incident:
+    """One that has just begun."""
+    return start_drill(scope or {"region": "local"}, "schedule", at)[-1].incident
+
+
+class Place:
+    """A destination that takes what it gets, or refuses it."""
+
+    refresh_seconds = None
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.got: list[Notification] = []
+
+    async def send(self, notification: Notification, now: float) -> None:
+        """Takes it."""
+        self.got.append(notification)
+
+    async def close(self) -> None:
+        """Nothing to close."""
+
+
+class World:
+    """The runner over a real store, with a clock of our own and a destination that may be dead."""
+
+    def __init__(self, store: StateStore, config: FireDrill | None = None) -> None:
+        self.now, self.store = scheduled_times(FireDrill(), EPOCH)[1] - 30.0, store
+        self.routes = Routes.everywhere(("log", "oncall"))
+        self.own = Committer(store, Planner(self.routes, "local"), lambda: self.now, lambda: self.now)
+        self.drills = FireDrillRunner(config or FireDrill(), "local", store, self.own, clock=lambda: self.now)
+
+    async def pass_time(self, seconds: float, *, taking: tuple[str, ...] = ("log", "oncall")) -> None:
+        """Looks once a second; whoever is ``taking`` takes what waits for it half a second later."""
+        for _ in range(int(seconds)):
+            await self.drills.poll()
+            for name in taking:
+                for one in self.store.waiting(name):
+                    self.store.mark_delivered(one.number, self.now + 0.5)
+            self.now += 1
+
+    def real(self, event: str = "trigger") -> None:
+        """A real page opens, or ends."""
+        one = incident("real", self.now)
+        one = one if event == "trigger" else replace(one, state="closed", closed_at=self.now)
+        notification = Notification(
+            incident=one, notify=event, n=1, destination="log", at=self.now, reason="", labels={}
+        )  # type: ignore[arg-type]
+        self.store.apply(
+            Commit(cursor=0, received_at=0.0, incidents=((self.now, one),), notifications=(notification,)), self.now
+        )
+
+    @property
+    def last(self) -> dict[str, Any]:
+        """The newest drill as people see it."""
+        found: dict[str, Any] = self.drills.view()["last"]
+        return found
+
+
+def test_the_schedule_is_of_days_and_a_time() -> None:
+    """Tuesdays at ten: due from then on for an hour, once."""
+    config = FireDrill(at="10:00", days=("tue",))
+    before, following = scheduled_times(config, EPOCH)
+    assert following - before == 7 * 86_400
+    assert following % 86_400 == 10 * 3600
+    assert not is_due(config, None, following - 1)
+    assert is_due(config, None, following)
+    assert is_due(config, before, following + 3599)
+    assert not is_due(config, None, following + 3601)
+    assert not is_due(config, following + 5, following + 10)
+
+
+def test_the_schedule_keeps_its_local_time_when_the_clocks_change() -> None:
+    saturday = 1_774_699_200.0  # 28 March 2026, the day before summer time begins
+    before, following = scheduled_times(FireDrill(at="10:00", days=("tue",), time_zone="Europe/Berlin"), saturday)
+    assert (before % 86_400, following % 86_400) == (9 * 3600, 8 * 3600)
+
+
+def test_every_route_has_its_turn() -> None:
+    """Each drill takes the scope after that of the last one."""
+    config = FireDrill(scopes=({"zone": "az1"}, {"table": "orders"}))
+    first = next_scope(config, "local", None)
+    second = next_scope(config, "local", drill(**first))
+    assert (first, second) == ({"zone": "az1"}, {"table": "orders"})
+    assert next_scope(config, "local", drill(**second)) == first
+    assert next_scope(FireDrill(), "local", None) == {"region": "local"}
+
+
+def test_it_takes_the_route_of_a_real_page() -> None:
+    """A route for availability in az1 leads a drill of az1, too."""
+    places = (
+        Destination(kind="webhook", name="oncall", url="http://127.0.0.1:1"),
+        Destination(kind="webhook", name="chat", url="http://127.0.0.1:2"),
+    )
+    routes = Routes.from_config(
+        places, (Route(scope={"zone": ("az1",)}, categories=("availability",), to=("oncall",)),)
+    )
+    assert routes.destinations_for(drill(zone="az1"), "page") == ("log", "oncall")
+
+
+def test_it_is_marked_everywhere() -> None:
+    """Headline, summary, labels and id say that it is a test."""
+    test = drill()
+    labels = alert_labels(test, "local")
+    text = log_entry(
+        Notification(incident=test, notify="trigger", n=1, destination="log", at=EPOCH, reason="", labels=labels),
+        MessageContext(""),
+    )
+    assert text.startswith("TEST PAGE region local")
+    assert test.summary.startswith("TEST, nothing is wrong")
+    assert (labels["alertname"], labels["test"], labels["severity"]) == ("FireDrill", "true", "page")
+    assert test.id.startswith("t-")
+
+
+def test_a_late_page_is_seen_to_be_late_before_the_drill_ends() -> None:
+    """A drill that is shorter than its objective could never fail, so it is refused."""
+    with pytest.raises(ValidationError, match="open_seconds"):
+        FireDrill(objective_seconds=60, open_seconds=30)
+
+
+@pytest.mark.slow
+async def test_a_drill_runs_on_its_day_and_ends_by_itself(tmp_path: Path) -> None:
+    """It pages and resolves everybody once, has its time to page, and is in no list of what was real."""
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        world = World(store)
+        await world.pass_time(29)
+        assert world.drills.view()["last"] is None
+        await world.pass_time(300)
+        assert (world.last["passed"], world.last["ended_because"]) == (True, "fire_drill_over")
+        assert [(one["name"], one["seconds"]) for one in world.last["destinations"]] == [("log", 0.5), ("oncall", 0.5)]
+        kinds = store._db.execute("SELECT destination, notify FROM outbox ORDER BY destination, number").fetchall()
+        assert kinds == [(name, kind) for name in ("log", "oncall") for kind in ("trigger", "resolve")]
+        assert (store.incidents(), store.open_incidents(), store.pages(0.0), store.pages_by_event()) == ([], [], [], {})
+        assert store.times_to_page(0.0) == []
+        await world.pass_time(3600)
+        assert len(store.fire_drills(10)) == 1
+
+
+async def test_a_page_that_does_not_arrive_in_time_is_a_ticket_until_a_drill_is_in_time(tmp_path: Path) -> None:
+    """The ticket opens with the objective, not with the end; what was never taken is given up; the next good drill ends it."""
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        world = World(store)
+        await world.pass_time(59, taking=("log",))
+        assert store.open_incidents() == []
+        await world.pass_time(3, taking=("log",))
+        (ticket,) = store.open_incidents()
+        assert (ticket.severity, ticket.scope) == ("ticket", {"fire_drill": "oncall"})
+        await world.pass_time(120, taking=("log",))
+        assert world.last["passed"] is False
+        assert "trigger" not in [one.notification.notify for one in store.waiting("oncall")]
+        world.now += 7 * 86_400 - 300
+        await world.pass_time(300)
+        assert (world.last["passed"], store.open_incidents()) == (True, [])
+
+
+async def test_a_late_drill_that_somebody_resolved_stays_so_until_the_next(tmp_path: Path) -> None:
+    """The same drill opens no second ticket; the next one that is late does."""
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        world = World(store)
+        await world.pass_time(62, taking=("log",))
+        (ticket,) = store.open_incidents()
+        done = RecordedAction(
+            number=1, after=0, at=world.now, action=OperatorAction(kind="resolve", by="ann", subject=ticket.id)
+        )
+        await world.own.commit([apply_to_stored_incident(ticket, done)])
+        await world.pass_time(200, taking=("log",))
+        assert store.open_incidents() == []
+        world.now += 7 * 86_400 - 262
+        await world.pass_time(62, taking=("log",))
+        assert [one.scope for one in store.open_incidents()] == [ticket.scope]
+
+
+async def test_a_real_page_goes_first(tmp_path: Path) -> None:
+    """A drill waits for the end of a real page, and one that is on ends when a real one comes."""
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        world = World(store)
+        world.real()
+        await world.pass_time(120)
+        assert store.fire_drills() == []
+        world.real("resolve")
+        await world.pass_time(3)
+        assert world.last["ended_at"] is None
+        world.real()
+        await world.pass_time(2)
+        assert world.last["ended_because"] == "a_real_page_goes_first"
+
+
+def test_an_acknowledgement_ends_it() -> None:
+    """Somebody was reached: that is all there was to know."""
+    test = drill()
+    assert end_drill_if_due(FireDrill(), test, (), EPOCH + 10) is None
+    answered = end_drill_if_due(FireDrill(), replace(test, acknowledged_at=EPOCH + 9), (), EPOCH + 10)
+    assert answered is not None
+    assert answered.incident.closed_reason == "acknowledged"
+
+
+def test_a_drill_that_was_cut_short_says_nothing_of_who_had_no_time() -> None:
+    """Neither in time nor late: no ticket follows from it."""
+    test = replace(drill(), state="closed", closed_at=EPOCH + 5)
+    waits = DrillDelivery(destination="oncall", delivered_at=None)
+    assert in_time(FireDrill(), test, waits, EPOCH + 900) is None
+    assert update_late_tickets(FireDrill(), test, [waits], [], EPOCH + 900) == []
+
+
+def pending(number: int, one: Incident, at: float = EPOCH) -> PendingNotification:
+    """A trigger that waits."""
+    notification = Notification(incident=one, notify="trigger", n=1, destination="chat", at=at, reason="", labels={})
+    return PendingNotification(number=number, created_at=at, attempts=0, next_at=0.0, notification=notification)
+
+
+def test_a_drill_holds_no_real_page_back() -> None:
+    """Neither before it, nor under way, nor by grouping or the limit that it could have used up."""
+    pace = Pacer(can_batch=True, group_seconds=30.0, most_per_minute=1)
+    test, real = pending(1, drill()), pending(2, incident("real"))
+    assert pace.choose([test, real], (), EPOCH)[0] == [(real,)]
+    assert pace.choose([test], (), EPOCH)[0] == [(test,)]
+    pace.record_sent((test,), EPOCH)
+    assert pace.choose([test, real], {test.notification.incident.id}, EPOCH + 0.1)[0] == [(real,)]
+
+
+async def ask(config: CfaConfig, path: str, **body: str) -> tuple[int, Any]:
+    """One POST."""
+    url = f"http://{config.host}:{config.port}/v1/{path}"
+    async with aiohttp.ClientSession() as session, session.post(url, json=body) as answer:
+        return answer.status, await answer.json()
+
+
+async def test_a_drill_now(tmp_path: Path) -> None:
+    """Over HTTP: begun by somebody, taken by a webhook within the second, timed, and over when it is acknowledged."""
+    collector, receiver = FakeCollector(), Receiver()
+    async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
+        config = config_for(tmp_path, feed_url, Destination(kind="webhook", name="oncall", url=f"{hook_url}/hook"))
+        ready = asyncio.Event()
+        async with running(server.run(config, ready)):
+            await ready.wait()
+            status, test = await ask(config, "fire-drills", by="alice")
+            assert status == 201
+            assert (await ask(config, "fire-drills", by="bob"))[1]["error"] == "exists"
+
+            async def passed() -> bool:
+                (found,) = (await get(config, "/v1/fire-drills"))[1]["drills"]
+                return found["passed"] is True
+
+            await eventually(passed)
+            assert receiver.got[0]["commonLabels"]["test"] == "true"
+            assert (await ask(config, f"incidents/{test['id']}/acknowledge", by="alice"))[0] == 200
+            await eventually(lambda: [one["notify"] for one in receiver.got] == ["trigger", "update", "resolve"])
+            (found,) = (await get(config, "/v1/fire-drills"))[1]["drills"]
+            metrics = (await get(config, "/metrics"))[1]
+    assert (found["acknowledged_by"], found["ended_because"]) == ("alice", "acknowledged")
+    assert 'cfa_fire_drill_in_time{destination="oncall"} 1.0' in metrics
+
+
+async def test_no_drill_beside_a_real_page(tmp_path: Path) -> None:
+    """Whoever asks for one is told which page is open."""
+    collector = FakeCollector()
+    async with serving(collector.application()) as feed_url:
+        config = config_for(tmp_path, feed_url)
+        ready = asyncio.Event()
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+            await ready.wait()
+            collector.append(entry(1), entry(2, "trigger", "one"))
+            await eventually((tmp_path / "pages.log").exists)
+            status, refusal = await ask(config, "fire-drills", by="alice")
+    assert (status, refusal["error"]) == (409, "real_page")
+    assert "i-one" in refusal["detail"]

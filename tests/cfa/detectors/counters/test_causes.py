@@ -1,0 +1,177 @@
+"""One fault that canaries and counters both see is one page; what canaries do not account for has its own."""
+
+import shutil
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cfa.bulk import runner as lanes
+from cfa.bulk.source import Entry
+from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
+from cfa.incidents.incident import BlastRadius, Incident, IncidentEvidence
+from cfa.state.database import Commit, StateStore
+from tests.cfa.bulk.test_operator_actions import lines, told
+from tests.cfa.bulk.test_runner import TABLES, Collector, dying, live, outcome, story
+from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+
+OUTAGE = Incident(
+    id="i-zone-az1",
+    severity="page",
+    scope={"zone": "az1"},
+    operations=("read", "write"),
+    side="both",
+    opened_at=BEGIN + 52.0,
+    first_failure_at=BEGIN + 51.0,
+    paged_at=BEGIN + 53.0,
+    reason="evidence_and_sustained_failure",
+    summary="zone az1 does not answer",
+    evidence=IncidentEvidence(share=1.0, share_low=0.9, share_high=1.0),
+    blast_radius=BlastRadius(share_of_region=0.6),
+)
+"""A table fails from 30 s to 90 s (:func:`tests.cfa.bulk.test_runner.story`); all its requests do."""
+TABLE = replace(OUTAGE, id="i-table", scope={"table": "orders-7"}, first_failure_at=BEGIN + 50.0)
+
+
+def closed(incident: Incident, at: float) -> Incident:
+    return replace(incident, state="closed", closed_at=at, closed_reason="recovered")
+
+
+@pytest.fixture(autouse=True)
+def at_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A checkpoint at every tick; only a power cut needs fsync."""
+    monkeypatch.setattr(lanes, "CHECKPOINT_SECONDS", 0.0)
+    monkeypatch.setattr(lanes, "MAX_CHECKPOINT_TIME_FRACTION", 1e9)
+    monkeypatch.setattr("os.fsync", lambda _: None)
+
+
+class Canaries(Collector):
+    """Their judgement commits an incident when the reader of the counters has come to an entry (one in five seconds)."""
+
+    def __init__(self, folder: Path, *script: tuple[int, Incident]) -> None:
+        super().__init__(*story())
+        self.folder, self.script = folder, script
+
+    async def read(self, after: int, wait_seconds: float) -> list[Entry]:
+        """One entry at a time; first whatever is due by now."""
+        due = tuple((BEGIN + 5.0 * number, incident) for number, incident in self.script if number <= after)
+        if due:
+            with StateStore(self.folder / "cfa.sqlite") as store:
+                store.apply(Commit(cursor=0, received_at=0.0, incidents=due), 0.0)
+        return (await super().read(after, wait_seconds))[:1]
+
+
+async def lived(folder: Path, *script: tuple[int, Incident]) -> dict[str, Any]:
+    """The outcome of one undisturbed life."""
+    found = outcome(folder, await live(folder, Canaries(folder, *script)))
+    return {**found, "incidents": [one for one in found["incidents"] if one["scope"] == {"table": "orders-7"}]}
+
+
+IN_TIME = ((11, OUTAGE), (20, closed(OUTAGE, BEGIN + 98.0)))
+TOO_LATE = ((16, OUTAGE), (17, closed(OUTAGE, BEGIN + 80.0)))
+"""The table was paged before the other alarm engine had come so far."""
+
+
+async def test_what_people_were_woken_for_already_is_not_paged_again(tmp_path: Path) -> None:
+    """The table's incident is in the record, muted by the one that explains it, and ends as any other."""
+    found = await lived(tmp_path, *IN_TIME)
+    assert told(found) == []
+    (incident,) = found["incidents"]
+    assert (incident["state"], incident["muted_by"], incident["paged_at"]) == ("closed", ("i-zone-az1",), None)
+    assert ("muted", "explained", None) in lines(incident)
+
+
+async def test_a_table_that_fails_on_when_its_cause_is_over_is_paged(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After the time that its own end would take."""
+    monkeypatch.setattr(lanes, "CAUSE_LINGER_SECONDS", 10.0)
+    monkeypatch.setattr("cfa.detectors.counters.causes.CAUSE_LINGER_SECONDS", 10.0)
+    found = await lived(tmp_path, (11, OUTAGE), (13, closed(OUTAGE, BEGIN + 65.0)))
+    assert told(found) == [("resolve", 1), ("trigger", 1)]
+    assert ("paged", "not_explained", None) in lines(found["incidents"][0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("later_failures", "notified"), [(8, []), (40, [("trigger", 1)])])
+async def test_a_table_that_gets_worse_pages_however_long_it_was_explained(
+    tmp_path: Path, later_failures: int, notified: list[tuple[str, int]]
+) -> None:
+    """The cause explains that 8 of 40 requests fail. The last 50 seconds hardly change the incident's overall ratio."""
+    mild = replace(OUTAGE, first_failure_at=float(BEGIN), blast_radius=BlastRadius(share_of_region=0.2))
+    canaries, feeding, numbers = Canaries(tmp_path, (0, mild)), Feeding(), (2 * TABLES - 2, 2 * TABLES - 1)
+    feeding.register([f"orders-{n}" for n in range(TABLES)])
+    canaries.feeding, canaries.entries = (
+        feeding,
+        [
+            feeding.entry(
+                BEGIN + 10 * n + 1.0,
+                {"success": dict.fromkeys(numbers, 40 - bad), "timeout": dict.fromkeys(numbers, bad)},
+            )
+            for n, bad in enumerate([8] * 30 + [later_failures] * 5)
+        ],
+    )
+    assert told(outcome(tmp_path, await live(tmp_path, canaries))) == notified
+
+
+async def test_a_cause_that_comes_after_the_page_changes_nothing(tmp_path: Path) -> None:
+    """Whoever was paged is told of the end, once."""
+    found = await lived(tmp_path, *TOO_LATE)
+    assert told(found) == [("resolve", 1), ("trigger", 1)]
+    assert found["incidents"][0]["muted_by"] == ()
+
+
+async def test_what_customers_and_servers_both_count_is_one_page(tmp_path: Path) -> None:
+    """Two incidents in the record, as the two do not see the same; one of them explains the other, and their ends wake nobody."""
+    found = outcome(tmp_path, await live(tmp_path, Collector(*story("customer", "server"))))
+    assert told(found) == [("resolve", 1), ("trigger", 1)]
+    first, second = sorted(found["incidents"], key=lambda one: one["muted_by"])
+    assert (first["state"], first["muted_by"]) == ("closed", ())
+    assert (second["state"], second["muted_by"]) == ("closed", (first["id"],))
+
+
+@pytest.mark.parametrize(
+    ("explains", "change"),
+    [
+        (True, {}),
+        (True, {"closed_at": BEGIN + 90.0 - CAUSE_LINGER_SECONDS + 1}),
+        (False, {"closed_at": BEGIN + 90.0 - CAUSE_LINGER_SECONDS}),
+        (False, {"paged_at": None}),
+        (False, {"category": "monitoring"}),
+        (False, {"first_failure_at": BEGIN + 90.0}),
+        (False, {"operations": ("write",)}),
+        (False, {"blast_radius": BlastRadius(share_of_region=0.3)}),
+        (False, {"scope": {"table": "canary", "partition": "p1"}}),
+        (True, {"scope": {"table": "orders-7", "partition": "p1"}, "blast_radius": BlastRadius(share_of_region=0.01)}),
+    ],
+)
+def test_a_cause_explains_what_it_lets_expect(explains: bool, change: dict[str, Any]) -> None:
+    """People were paged for it, it is not over, and the table fails neither earlier, nor more, nor in other operations."""
+    found = [cause.explains(TABLE) for cause in causes_of([replace(OUTAGE, **change)], BEGIN + 90.0)]
+    assert any(found) == explains
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("script", [IN_TIME, TOO_LATE])
+async def test_a_lane_that_reads_everything_again_knows_what_it_knew(tmp_path: Path, script: Any) -> None:
+    """The outage is in the store from the beginning then; it explains from the same tick on, and nobody is told anything else."""
+    before = await lived(tmp_path, *script)
+    shutil.rmtree(tmp_path / "tables")
+    assert await lived(tmp_path) == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("script", [IN_TIME, TOO_LATE])
+async def test_death_between_any_two_steps_changes_nothing(tmp_path: Path, script: Any) -> None:
+    """One death a life, before or after a commit, a checkpoint or a tick."""
+    (tmp_path / "calm").mkdir()
+    calm = await lived(tmp_path / "calm", *script)
+    (tmp_path / "killed").mkdir()
+    canaries, deaths = Canaries(tmp_path / "killed", *script), 0
+    while not canaries.ended.is_set():
+        await live(tmp_path / "killed", canaries, dying(2 + deaths % 5))
+        deaths += 1
+        assert deaths < 200
+    assert deaths > 5
+    assert await lived(tmp_path / "killed") == calm

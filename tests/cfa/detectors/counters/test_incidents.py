@@ -1,0 +1,222 @@
+"""Tables that fail become incidents: one for each explanation, woken for what matters, over when it is over."""
+
+import numpy as np
+import pytest
+
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.incidents import TableIncidents
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.statistics.objective import Objective
+from fivenines_core.wire.column_batch import Increments
+from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+from tests.cfa.on_call import messages
+
+
+class Region:
+    """Tables of ``rate`` requests a tick and side; ``failing`` tables' requests fail with a probability."""
+
+    def __init__(self, tables: int, *, vantage: str = "customer", rate: int = 100, group: str | None = None) -> None:
+        self.names = [f"team{n % 50}-orders-{n}" for n in range(tables)]
+        self.feeding = Feeding()
+        self.feeding.register(self.names, vantage=vantage)
+        self.fleet = CounterSet(Objective(0.9999, {}), 1.0, group)
+        self.fleet.add_series(self.feeding.names(0))
+        self.incidents = TableIncidents("local")
+        self.rate, self.at, self.dice = rate, float(BEGIN), np.random.default_rng(5)
+        self.share = np.full(2 * tables, 1e-5)
+        self.events: list[IncidentEvent] = []
+
+    def fail(self, tables: list[int], share: float) -> None:
+        """These tables' reads and writes."""
+        for n in tables:
+            self.share[[2 * n, 2 * n + 1]] = share
+
+    def run(self, seconds: int, lost: dict[int, int] | None = None) -> list[IncidentEvent]:
+        """Events of so many seconds; ``lost``: so many failures of a row in each tick, beside what fails by chance."""
+        events = []
+        for _ in range(seconds // 10):
+            numbers = np.arange(len(self.share), dtype=np.uint32)
+            bad = self.dice.binomial(self.rate, self.share).astype(np.uint32)
+            for row, count in (lost or {}).items():
+                bad[row] = count
+            failed = np.flatnonzero(bad)
+            told, increments = self.feeding.dense_entry(
+                self.at + 5,
+                [
+                    Increments("success", numbers, self.rate - bad),
+                    Increments("server_fault", failed.astype(np.uint32), bad[failed]),
+                ],
+            )
+            if self.fleet.is_tick_due(told.received_at):
+                events += self.incidents.evaluate(self.fleet.tick(told.received_at), self.fleet)
+            self.fleet.ingest(told, increments)
+            self.at += 10
+        self.events += events
+        return events
+
+    def notified(self, events: list[IncidentEvent]) -> list[str]:
+        """The kinds of the messages that these events of the story led to."""
+        return [kind for event, kind in messages(self.events) if event in events]
+
+    @property
+    def open(self) -> list[Incident]:
+        """Open incidents."""
+        return [case.incident for case in self.incidents.open if case.incident is not None]
+
+
+def kinds(events: list[IncidentEvent]) -> list[str]:
+    return [event.event for event in events]
+
+
+@pytest.mark.slow
+def test_a_healthy_region_is_silent() -> None:
+    """A thousand tables at a tenth of what their objective allows, for an hour: nothing."""
+    region = Region(1000)
+    assert region.run(3600) == []
+
+
+def test_one_table_pages_by_its_name_and_is_told_to_be_over() -> None:
+    """All requests of one table fail: a page within three ticks names it, seen by customers; a minute after its end it is over."""
+    region = Region(300)
+    region.run(600)
+    region.fail([7], 1.0)
+    events = region.run(40)
+    assert kinds(events)[:2] == ["opened", "paged"]
+    page = next(event for event in events if event.event == "paged")
+    assert page.incident.scope == {"table": "team7-orders-7"}
+    assert page.incident.side == "client"
+    assert page.incident.operations == ("read", "write")
+    assert page.incident.evidence.hosts == ("customers",)
+    assert page.incident.evidence.share == pytest.approx(1.0, abs=0.01)
+    assert page.incident.first_failure_at == pytest.approx(BEGIN + 600, abs=10)
+    assert page.incident.evidence.log_evidence >= page.incident.evidence.log_threshold
+    region.fail([7], 1e-5)
+    over = region.run(60)
+    assert [(event.event, kind, event.reason) for event, kind in messages(region.events) if event in over] == [
+        ("closed", "resolve", "recovered")
+    ]
+    assert region.open == []
+
+
+def test_what_servers_count_is_told_as_theirs() -> None:
+    """The same of counters of servers: the incident says so."""
+    region = Region(300, vantage="server")
+    region.run(300)
+    region.fail([7], 1.0)
+    region.run(40)
+    assert [incident.side for incident in region.open] == ["server"]
+    assert region.open[0].servers.verdict == "bad"
+
+
+@pytest.mark.slow
+def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
+    """Two thousand of ten thousand tables fail together: one page, the service, not two thousand."""
+    region = Region(10_000, rate=20)
+    region.run(300)
+    region.fail(list(range(0, 10_000, 5)), 1.0)
+    events = region.run(60)
+    pages = [event for event in events if event.event == "paged"]
+    assert len(pages) == 1
+    assert pages[0].incident.scope == {"region": "local"}
+    assert "The service" in pages[0].incident.summary
+    assert len(region.incidents.open[0].subjects()) >= 2000
+    assert len(pages[0].incident.blast_radius.tables) == 50
+    region.fail(list(range(10_000)), 1e-5)
+    assert region.notified(region.run(90)) == ["resolve"]
+
+
+def test_when_more_tables_fail_than_are_weighed_in_a_tick_they_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+    """All fail at once: still one page, of the service, at the same tick, that counts them all; and one end."""
+    monkeypatch.setattr("cfa.detectors.counters.block.MAX_UPDATES_PER_TICK", 300)
+    region = Region(2_000, rate=20)
+    region.run(300)
+    region.fail(list(range(2_000)), 1.0)
+    pages = [event for event in region.run(40) if event.event == "paged"]
+    assert [page.incident.scope for page in pages] == [{"region": "local"}]
+    assert "The service (2000 tables)" in pages[0].incident.summary
+    assert region.notified(region.run(100)) == []
+    region.fail(list(range(2_000)), 1e-5)
+    assert region.notified(region.run(120)) == ["resolve"]
+
+
+def test_tables_of_one_group_are_that_group() -> None:
+    """All tables of one team fail: the incident is the team's."""
+    region = Region(5000, group=r"^(team\d+)-")
+    region.run(300)
+    region.fail(list(range(3, 5000, 50)), 1.0)
+    pages = [event for event in region.run(40) if event.event == "paged"]
+    assert [event.incident.scope for event in pages] == [{"group": "team3"}]
+
+
+def test_a_failure_that_spreads_stays_one_incident() -> None:
+    """First one table, then two, then a fifth of all: the first incident grows, the other is folded into it, and nobody is paged a third time."""
+    region = Region(2000)
+    region.run(300)
+    region.fail([10], 1.0)
+    region.run(40)
+    region.fail([11], 1.0)
+    region.run(40)
+    assert sorted(incident.scope["table"] for incident in region.open) == ["team10-orders-10", "team11-orders-11"]
+    region.fail(list(range(400)), 1.0)
+    events = region.run(40)
+    assert region.notified(events) == ["resolve", "update"]
+    assert [incident.scope for incident in region.open] == [{"region": "local"}]
+    assert len(region.open[0].children) == 1
+    folded = next(event.incident for event in events if event.event == "folded")
+    assert folded.folded_into == region.open[0].id
+
+
+def test_a_slow_burn_is_a_ticket() -> None:
+    """One percent of a busy table's requests fails for a minute and a half: certain, but it does not wake anyone yet."""
+    region = Region(300, rate=2000)
+    region.run(600)
+    region.fail([3], 0.01)
+    events = region.run(90)
+    assert kinds(events)[:1] == ["opened"]
+    assert {event.incident.severity for event in events} == {"ticket"}
+
+
+def test_the_same_feed_gives_the_same_events_from_a_kept_state() -> None:
+    """Cases that are kept and taken back go on as they would have."""
+    region = Region(2000)
+    region.run(300)
+    region.fail(list(range(30)), 0.5)
+    region.run(30)
+    state = region.incidents.state()
+    again = TableIncidents("local")
+    again.load(state)
+    assert [case.incident for case in again.open] == [case.incident for case in region.incidents.open]
+    assert again.state() == state
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("known", "told"), [(True, []), (False, ["opened", "paged"])])
+def test_short_failures_add_up_unless_their_cause_was_told(known: bool, told: list[str]) -> None:
+    """Ten seconds of failure every hundred are one failure that goes on; those that people know the cause of are not."""
+    region = Region(300)
+    region.incidents = TableIncidents("local", is_already_reported=lambda *_: is_known)
+    region.run(600)
+    for burst in range(2):
+        is_known = known and burst < 1
+        region.fail([7], 1.0)
+        events = region.run(10)
+        region.fail([7], 1e-5)
+        events += region.run(90)
+    assert kinds(events)[:2] == told
+
+
+FAIL_OVER_THEN_CHANCE = {30: {1: 25}, 32: {1: 2}}
+TWO_FAIL_OVERS = {0: {16: 1}, 2: {3: 1}, 10: {25: 1}, 23: {36: 1}, 29: {24: 1, 34: 1}, 30: {7: 17}, 32: {33: 19}}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("rate", "story"), [(50, FAIL_OVER_THEN_CHANCE), (40, TWO_FAIL_OVERS)])
+def test_a_fail_over_wakes_nobody_whatever_fails_by_chance_around_it(
+    rate: int, story: dict[int, dict[int, int]]
+) -> None:
+    """Two failures half a minute after a fail-over are no trend; two tables that fail over within a minute are no outage of the service."""
+    region = Region(20, vantage="server", rate=rate)
+    region.share[:] = 0
+    region.run(3600)
+    events = [event for tick in range(60) for event in region.run(10, story.get(tick))]
+    assert region.notified(events) == []

@@ -1,0 +1,179 @@
+"""The troubles of fivenines itself: their incidents, their messages and the warning about the disk."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from cfa.delivery.planning import Planner
+from cfa.detectors.checks.monitor import ServiceMonitor
+from cfa.detectors.rules.troubles import EVENT_SECONDS, evaluate
+from cfa.engine.faults import HEALTHY_AFTER_SECONDS, FaultReporter
+from cfa.engine.troubles import TroubleMonitor
+from cfa.incidents.actions import RESOLVED
+from cfa.incidents.lifecycle import close_incident
+from cfa.messages.compose import compose
+from cfa.messages.message import MessageContext
+from fivenines_core.io.troubles import TroubleBoard
+from fivenines_core.model.disk_forecast import DiskForecast, DiskUsage
+from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
+from tests.cfa.detectors.checks.story import Story, down
+
+GB = 10**9
+
+
+class Site:
+    """A board, the rule and the messages, in virtual time."""
+
+    def __init__(self):
+        self.now, self.incidents, self.messages, self.keys = 1e9, {}, [], set()
+        self.planner = Planner(("log",), "local")
+        self.restart()
+
+    def restart(self):
+        """Lose all reports."""
+        self.board, self.started_at = TroubleBoard(lambda: self.now), self.now
+
+    def wait(self, seconds):
+        """Let time pass, and return the headings of all messages so far."""
+        self.now += seconds
+        known = list(self.incidents.values())
+        for event in evaluate(self.board.reports(), known, now=self.now, watched_since=self.started_at):
+            self.incidents[event.incident.id] = event.incident
+            for notification in self.planner.plan(event):
+                assert notification.key not in self.keys
+                self.keys.add(notification.key)
+                self.messages.append(compose(notification, MessageContext("http://console")))
+        return [message.heading for message in self.messages]
+
+
+def test_a_full_disk_is_one_page_however_many_components_report_it():
+    site = Site()
+    for component in ("collector", "alarm engine"):
+        site.board.report(TroubleKind.CANNOT_STORE, component, "disk is full")
+        assert site.wait(3) == ["PAGE"]
+    site.board.clear(TroubleKind.CANNOT_STORE, "collector")
+    assert site.wait(3600) == ["PAGE"]
+    site.board.clear(TroubleKind.CANNOT_STORE, "alarm engine")
+    assert site.wait(3) == ["PAGE"]
+    assert site.wait(30) == ["PAGE", "RESOLVED"]
+    assert site.messages[1].is_all_clear
+
+
+@pytest.mark.parametrize("kind", TroubleKind)
+def test_each_message_has_the_error_and_a_remedy(kind):
+    site = Site()
+    site.board.report(kind, "collector", "/var/lib/fivenines/ledger.db: database or disk is full")
+    site.wait(3)
+    assert [fact.label for fact in site.messages[0].facts] == ["Collector", "Next"]
+
+
+@pytest.mark.parametrize(("service", "while_down"), [("shop", []), ("blog", ["TICKET"])])
+def test_unreadable_counters_get_no_ticket_while_their_service_is_down(service, while_down):
+    story, site = Story({"shop": {}, "blog": {}}), Site()
+    story.run(5)
+    story.run(60, down("shop"))
+    outage = story.sent[-1].incident
+    site.incidents[outage.id] = outage
+    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "10.0.1.5:9090: timeout")
+    assert site.wait(3) == while_down
+    site.incidents[outage.id] = close_incident(outage, site.now, RESOLVED).incident
+    assert site.wait(3) == ["TICKET"]
+
+
+def test_each_further_unreadable_service_is_announced_once():
+    site = Site()
+    for count, number in enumerate([*range(25), 0], 1):
+        site.board.clear(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"))
+        site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"), "timeout")
+        site.wait(3)
+        assert site.wait(60) == ["TICKET"] * count
+        assert site.messages[-1].facts[0].label == f"Service s{number}"
+    for report in site.board.reports():
+        site.board.clear(report.kind, report.component)
+    assert len(site.wait(60)) == 27
+    assert site.messages[-1].is_all_clear
+
+
+@pytest.mark.parametrize(("kind", "opened"), [(TroubleKind.COUNTERS_UNREADABLE, 0), (TroubleKind.CANNOT_STORE, 1)])
+async def test_one_collector_that_reads_a_service_is_enough(kind, opened):
+    class Collector:
+        def __init__(self, is_over):
+            self.report = Trouble(kind, "service shop", "", 100.0, is_over)
+
+        async def troubles(self):
+            return [self.report]
+
+    events = []
+
+    async def decide(rule, since):
+        events.extend(rule([]))
+
+    await TroubleMonitor(TroubleBoard(), [Collector(True), Collector(False)], SimpleNamespace(decide=decide)).poll()
+    assert len({event.incident.id for event in events}) == opened
+
+
+def test_a_restart_is_no_all_clear():
+    site = Site()
+    site.board.report(TroubleKind.BACKUP_FAILED, "backup", "denied")
+    site.wait(3)
+    site.restart()
+    assert site.wait(86_400) == ["TICKET"]
+    site.wait(30 * 86_400)
+    assert [message.is_all_clear for message in site.messages] == [False, False]
+
+
+def test_each_event_is_announced_once_and_its_ticket_ends_silently():
+    site = Site()
+    for detail in ("one file", "one file", "another file"):
+        site.board.report(TroubleKind.DATA_DAMAGED, "collector", detail)
+        site.wait(3)
+    site.wait(EVENT_SECONDS)
+    assert site.wait(3) == ["TICKET", "TICKET"]
+    assert [incident.state for incident in site.incidents.values()] == ["closed"]
+
+
+def test_a_trouble_resolved_by_hand_returns_only_when_it_begins_again():
+    site = Site()
+    site.board.report(TroubleKind.DISK_NEARLY_FULL, "collector", "9 MB free")
+    site.wait(3)
+    site.incidents = {name: close_incident(each, site.now, RESOLVED).incident for name, each in site.incidents.items()}
+    assert site.wait(60) == ["TICKET"]
+    site.board.clear(TroubleKind.DISK_NEARLY_FULL, "collector")
+    site.board.report(TroubleKind.DISK_NEARLY_FULL, "collector", "8 MB free")
+    assert site.wait(3) == ["TICKET", "TICKET"]
+
+
+@pytest.mark.parametrize(
+    ("usage", "expected"),
+    [
+        (lambda _: DiskUsage(20 * GB, 2000 * GB, 0, 0), None),
+        (lambda _: DiskUsage(GB // 2, 50 * GB, 0, 0), "500 MB free"),
+        (lambda _: DiskUsage(40 * GB, 50 * GB, 900, 10**6), "900 inodes free"),
+        (lambda at: DiskUsage(20 * GB - at * GB // 3600, 50 * GB, 0, 0), "full in about 18 h"),
+        (lambda at: DiskUsage(40 * GB, 50 * GB, 100_000 - 5 * at, 10**6), "inodes free, full in about"),
+        (lambda at: DiskUsage((30 if at < 6000 else 10) * GB, 50 * GB, 0, 0), None),
+    ],
+)
+def test_the_disk_warning_follows_free_space_and_its_steady_loss(usage, expected):
+    forecast = DiskForecast()
+    warning = [forecast.step(usage(at), at) for at in range(0, 7201, 30)][-1]
+    assert warning is None if expected is None else expected in warning
+
+
+def test_an_exception_stays_with_its_service_or_detector_and_is_reported(monkeypatch, caplog):
+    story, site = Story({"broken": {}, "shop": {}}), Site()
+    faults, evaluate_service = FaultReporter(site.board, lambda: site.now), ServiceMonitor.evaluate
+    story.evaluator.faults.handler = faults.record
+    broken = story.evaluator.checks.monitor("broken")
+    monkeypatch.setattr(
+        ServiceMonitor, "evaluate", lambda own, at: 1 / 0 if own is broken else evaluate_service(own, at)
+    )
+    monkeypatch.setattr(story.evaluator.fleet, "step", lambda *_: 1 / 0)
+    story.run(5)
+    story.run(60, lambda _: True)
+    assert any("shop" in sent.incident.services for sent in story.sent if sent.notify == "trigger")
+    assert site.wait(3) == ["PAGE"]
+    assert len([record for record in caplog.records if record.exc_info]) == 2
+    site.wait(HEALTHY_AFTER_SECONDS)
+    faults.poll()
+    assert site.wait(60) == ["PAGE", "RESOLVED"]

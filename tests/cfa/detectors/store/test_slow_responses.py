@@ -1,0 +1,93 @@
+"""Slow is a fault of its own: told as slow, never as down, and no availability moves."""
+
+from collections.abc import Container, Iterator
+from dataclasses import replace
+
+import pytest
+
+from cfa.config import CfaConfig
+from cfa.delivery.destinations.log import log_entry
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.notification import Notification
+from cfa.messages.compose import describe_incident
+from cfa.messages.message import MessageContext
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
+from tests.cfa.on_call import with_kinds
+from tests.cfa.service_world import feed
+from tests.cfa.world import START
+
+CONFIG = CfaConfig.model_validate({"objectives": {"slow": {"shop": {"limit_ms": 500}, "search": {"limit_ms": 500}}}})
+
+
+def measured(seconds: int, slow: Container[int], *, hosts: int = 6) -> Iterator[FeedEntry]:
+    """Every answer takes 3 ms; those of ``shop`` 1.5 s while it is ``slow``."""
+    for entry in feed(seconds, lambda *_: False):
+        if int(entry.host[2]) * 2 + int(entry.host[-1]) - 2 > hosts:
+            continue
+        readings = []
+        for one in entry.readings:
+            late = one.series.table == "shop" and one.at - int(START) in slow
+            place = LATENCY_BOUNDS_MS.index(2000.0 if late else 5.0)
+            latency = tuple(int(i == place) for i in range(len(LATENCY_BOUNDS_MS) + 1))
+            readings.append(replace(one, latency=latency))
+        yield replace(entry, readings=tuple(readings))
+
+
+def said(judgement: Evaluator, entries: Iterator[FeedEntry]) -> list[IncidentEvent]:
+    return [event for entry in entries for event in judgement.step(entry) if event.reason != "figures"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("hosts", [1, 6])
+def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute(hosts: int) -> None:
+    """One page that names the service and says slow, its end, and an availability of 100 % all the while."""
+    judgement = Evaluator(CONFIG)
+    events = said(judgement, measured(260, range(60, 160), hosts=hosts))
+    assert [(event.event, kind) for event, kind in with_kinds(events)] == [
+        ("opened", None),
+        ("paged", "trigger"),
+        ("closed", "resolve"),
+    ]
+    page = events[1]
+    assert page.at <= START + 60 + 60
+    assert (page.incident.scope, page.incident.category) == ({"service": "shop"}, "latency")
+    told = Notification(
+        incident=page.incident, notify="trigger", n=1, destination="log", at=page.at, reason=page.reason, labels={}
+    )
+    text = log_entry(told, MessageContext("http://console"))
+    assert "slow" in text.splitlines()[0]
+    assert "500 ms" in text
+    assert "fail" not in text.splitlines()[0] + text.splitlines()[1]
+    shop = next(row for row in judgement.availability(START + 260) if row["scope"] == {"service": "shop"})
+    assert shop["windows"]["5m"]["availability"] == 1.0
+
+
+@pytest.mark.slow
+def test_an_outage_is_no_slowness() -> None:
+    """What fails has one page, of the outage."""
+    entries = feed(200, lambda second, service, *_: service == "shop" and 60 <= second < 160)
+    pages = [event for event in said(Evaluator(CONFIG), entries) if event.event == "paged"]
+    assert [page.incident.category for page in pages] == ["availability"]
+
+
+@pytest.mark.slow
+def test_what_is_slow_outlives_a_restart() -> None:
+    """Half-way through, a snapshot goes on with the same incident."""
+    entries = list(measured(260, range(60, 160)))
+    first = Evaluator(CONFIG)
+    before = said(first, iter(one for one in entries if one.received_at < START + 130))
+    after = said(
+        Evaluator.restore(CONFIG, first.snapshot()), iter(one for one in entries if one.received_at >= START + 130)
+    )
+    assert [event.event for event in (*before, *after)] == ["opened", "paged", "closed"]
+    assert after[-1].incident.examples == before[-1].incident.examples != ()
+
+
+@pytest.mark.slow
+def test_the_message_names_the_check_and_its_latency_and_tells_an_earlier_burst_from_the_start() -> None:
+    last = said(Evaluator(CONFIG), measured(220, {*range(20, 70, 7), *range(113, 220, 3)}, hosts=1))[-1]
+    message = describe_incident(last.incident, MessageContext("http://console"), last.at)
+    assert message.lead.startswith("Slow since 16:01:53 UTC, and earlier at 16:00:20 UTC.")
+    assert f"{last.incident.examples[0].endpoint} typically 1 s to 2 s" in message.text
+    assert "Cost" not in message.text

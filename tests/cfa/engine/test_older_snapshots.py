@@ -1,0 +1,200 @@
+"""A snapshot of an older version, written by the release that had it, goes on as if nothing had happened.
+
+``tests/scripts/snapshots/NAME.VERSION``: the judgement of a story at one moment, with open incidents. What the old release said of the rest
+of the story stands here.
+"""
+
+import zlib
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from cfa.config import CfaConfig
+from cfa.detectors.counters.policy import VANISHED_SECONDS
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.notification import Notification
+from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.detectors.rules.test_archive import told
+from tests.cfa.detectors.servers.test_finding import calls
+from tests.cfa.on_call import messages, older_message, with_kinds
+from tests.cfa.service_world import feed
+from tests.cfa.world import FAULTS, START, World
+
+SNAPSHOTS = Path(__file__).parents[2] / "scripts" / "snapshots"
+SECONDS = 130
+
+
+def canaries():
+    """A router fails, then no canary is heard for a minute."""
+    world = World()
+    FAULTS["router_errors"](world, 20.0, 90.0, router="az1-router-1")
+    FAULTS["canaries_down"](world, 30.0, 60.0)
+    return world.run(SECONDS)
+
+
+def servers():
+    """Servers fail what no canary asks for; nothing else is asked there."""
+    world = World()
+    FAULTS["only_servers_see"](world, 20.0, 40.0, router="az2-router-2")
+    return world.run(SECONDS + VANISHED_SECONDS)
+
+
+def customers_and_archive():
+    """Two customers' calls fail and a node's log is not archived, while the canary is well."""
+    canary = [entry for entry in World(scraping=False).run(SECONDS) if entry.host == "az1-canary-1"]
+    hurt = [
+        calls(START + second, host, good=5, bad=8 if 20 <= second < 60 else 0)
+        for second in range(5, SECONDS)
+        for host in ("shop", "till")
+    ]
+    nodes = [told(START + second, az1_1=70 if second < 60 else 1, az1_2=5) for second in range(0, SECONDS, 10)]
+    return sorted([*canary, *hurt, *nodes], key=lambda entry: entry.received_at)
+
+
+def services():
+    """One of three services fails, which was a table then."""
+    return feed(SECONDS, lambda second, service, *_: service == "shop" and 20 <= second < 60)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("story", "at", "known", "rest"),
+    [
+        (
+            canaries,
+            50,
+            {"160045-region-local-monitoring": ("ticket", False), "160022-router-az1-router-1": ("page", True)},
+            [
+                ("closed", None, "160045-region-local-monitoring"),
+                ("updated", "update", "160022-router-az1-router-1"),
+                ("closed", "resolve", "160022-router-az1-router-1"),
+            ],
+        ),
+        (
+            servers,
+            40,
+            {"160030-table-orders": ("ticket", False)},
+            # It goes on, and counters wake people by now.
+            [("paged", "trigger", "160030-table-orders"), ("closed", "resolve", "160030-table-orders")],
+        ),
+        (
+            customers_and_archive,
+            50,
+            {"160030-region-local-customers": ("page", True), "160012-node-az1-node-1-durability": ("ticket", False)},
+            [
+                ("closed", None, "160012-node-az1-node-1-durability"),
+                ("closed", "resolve", "160030-region-local-customers"),
+            ],
+        ),
+        (services, 35, {"160023-table-shop": ("page", True)}, [("closed", "resolve", "160023-table-shop")]),
+    ],
+)
+def test_open_incidents_stay_open_and_end_once(story, at, known, rest):
+    """After the upgrade nobody is told that an open incident is over, none is opened twice, and each ends when it does."""
+    goes_on(story, 5, at, known, rest)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("story", "at", "known", "rest"),
+    [
+        (
+            servers,
+            40,
+            {"160030-table-orders": ("ticket", False)},
+            [("paged", "trigger", "160030-table-orders"), ("closed", "resolve", "160030-table-orders")],
+        ),
+        (
+            customers_and_archive,
+            50,
+            {
+                "160030-region-local-customers": ("page", True),
+                "160012-node-az1-node-1-durability-2680bcddabfa": ("ticket", False),
+            },
+            [
+                ("closed", None, "160012-node-az1-node-1-durability-2680bcddabfa"),
+                ("closed", "resolve", "160030-region-local-customers"),
+            ],
+        ),
+    ],
+)
+def test_what_two_detectors_had_open_goes_on_in_one(story, at, known, rest):
+    """Until version 7 servers' and customers' counts were judged apart from each other."""
+    goes_on(story, 7, at, known, rest)
+
+
+@pytest.mark.slow
+def test_a_snapshot_without_the_gates_history_goes_on():
+    """Version 9 has none."""
+    router, monitoring = "160022-router-az1-router-1-743485a7fff1", "160045-region-local-monitoring"
+    rest = [("closed", None, monitoring), ("updated", "update", router), ("closed", "resolve", router)]
+    goes_on(canaries, 9, 50, {monitoring: ("ticket", False), router: ("page", True)}, rest)
+
+
+def all_services():
+    """Three services fail together, which was one incident about the region."""
+    return feed(SECONDS, lambda second, *_: 20 <= second < 60)
+
+
+@pytest.mark.slow
+def test_an_acknowledged_incident_of_several_services_goes_on_in_the_detector_for_checks():
+    """Until version 10 the scan had it. It keeps its id and its acknowledgement, and the next message is its end."""
+    evaluator = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "all_services.10").read_bytes()))
+    (incident,) = evaluator.incidents()
+    assert (incident.state, incident.scope, incident.acknowledged_by) == ("open", {"region": "local"}, "ada")
+    assert incident.services == ("carts", "search", "shop")
+    assert evaluator.tables.alerts.open == []
+    events = [event for entry in all_services() if entry.received_at > START + 35 for event in evaluator.step(entry)]
+    ((end, kind),) = messages(events, paged=[incident])
+    assert (kind, end.incident.id, end.incident.acknowledged_by) == ("resolve", incident.id, "ada")
+    assert START + 70 <= end.at <= START + 73
+
+
+def test_two_incidents_of_one_service_both_stay_open_until_it_recovers():
+    """Version 10 had one for each of the checks a and b, which began to fail at different times."""
+    story = Story({"shop": {"checks": [{"name": name, "url": f"http://x.example/{name}"} for name in "abcdef"]}})
+    story.evaluator = Evaluator.restore(story.config.cfa, zlib.decompress((SNAPSHOTS / "two_checks.10").read_bytes()))
+    story.upgrade(170, [older_message(incident, "log") for incident in story.evaluator.incidents()])
+    story.run(70, lambda probe: probe.check in ("a", "b"))
+    assert (story.sent, [incident.state for incident in story.evaluator.incidents()]) == ([], ["open", "open"])
+    story.run(12)
+    assert story.messages() == [("resolve", 250), ("resolve", 250)]
+
+
+def test_a_return_an_acknowledgement_and_a_mute_go_on_for_each_alert():
+    """Until version 12 they belonged to the incident. The messages are those that release 7a433890 went on to send.
+
+    blog returned at 40 s, shop's page is acknowledged, and wiki fails in a maintenance window that ends at 400 s.
+    """
+    story = Story({"blog": {}, "shop": {}, "wiki": {}})
+    snapshot, sent = (zlib.decompress((SNAPSHOTS / f"three_outages.{end}").read_bytes()) for end in ("12", "12.sent"))
+    story.evaluator = Evaluator.restore(story.config.cfa, snapshot)
+    story.upgrade(100, msgspec.json.decode(sent, type=list[Notification]))
+    story.run(320, down("blog", "shop", "wiki"))
+    acknowledged = {incident.services: incident.acknowledged_by for incident in story.evaluator.incidents()}
+    assert acknowledged == {("blog",): None, ("shop",): "ada", ("wiki",): None}
+    story.run(620)
+    assert [(*news, sent.n, *sent.incident.services) for news, sent in zip(story.news(), story.sent, strict=True)] == [
+        ("trigger", "stays_down", 160, 2, "blog"),
+        ("trigger", "maintenance_ended", 401, 1, "wiki"),
+        ("resolve", "recovered", 430, 1, "shop"),
+        ("resolve", "recovered", 430, 1, "wiki"),
+        ("resolve", "recovered", 1020, 2, "blog"),
+    ]
+
+
+def goes_on(story, version, at, known, rest):
+    """A snapshot of this version has these incidents open, and this is what is said of the rest of the story."""
+    data = zlib.decompress((SNAPSHOTS / f"{story.__name__}.{version}").read_bytes())
+    judgement = Evaluator.restore(CfaConfig(), data)
+    name = len("i-20251124-")
+    found = {i.id[name:]: (i.severity, i.paged_at is not None) for i in judgement.incidents() if i.state == "open"}
+    assert found == known
+    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
+    assert again.incidents() == judgement.incidents()
+    entries = [entry for entry in story() if entry.received_at > START + at]
+    paged = [incident for incident in judgement.incidents() if incident.state == "open" and incident.paged_at]
+    for one in (judgement, again):
+        events = with_kinds([event for entry in entries for event in one.step(entry)], paged)
+        assert [(e.event, kind, e.incident.id[name:]) for e, kind in events if kind or e.reason != "figures"] == rest

@@ -1,0 +1,42 @@
+"""Feeds recorded from real stacks on which the judgement was once wrong: what it says of them now.
+
+Beside each ``NAME.json.gz`` (feed entries as the collector gives them) stands ``NAME.txt``: what happened, a line of dashes, the recorded
+trace. ``REWRITE_SCRIPTS=1 pytest`` records anew; read the diff.
+"""
+
+import gzip
+import os
+from pathlib import Path
+
+import pytest
+
+from cfa.config import CfaConfig
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.codec import decode_feed
+
+FEEDS = sorted((Path(__file__).parents[2] / "scripts" / "feeds").glob("*.json.gz"))
+LINE = "----"
+
+
+def line_of(event: IncidentEvent, start: float) -> str:
+    """One line of the trace; seconds count from the first entry."""
+    i = event.incident
+    scope = " ".join(f"{k}={v}" for k, v in i.scope.items())
+    return f"{event.at - start:6.1f} {event.event} {i.severity} [{scope}] {'+'.join(i.operations)} {event.reason}"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", FEEDS, ids=lambda path: path.name.removesuffix(".json.gz"))
+def test_what_is_said_of_a_recorded_feed(path: Path) -> None:
+    """The same incidents at the same moments, figures aside."""
+    entries = decode_feed(gzip.decompress(path.read_bytes()))
+    judgement = Evaluator(CfaConfig())
+    events = [event for entry in entries for event in judgement.step(entry)]
+    trace = [line_of(event, entries[0].received_at) for event in events if event.reason != "figures"]
+    script = path.with_name(path.name.replace(".json.gz", ".txt"))
+    about, _, expected = script.read_text(encoding="utf-8").partition(f"{LINE}\n")
+    if os.environ.get("REWRITE_SCRIPTS"):
+        script.write_text(f"{about}{LINE}\n" + "".join(f"{line}\n" for line in trace), encoding="utf-8")
+        return
+    assert trace == expected.splitlines()

@@ -1,0 +1,111 @@
+"""The alarm engine's state follows a service to its new name."""
+
+import msgspec
+import pytest
+
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.actions import OperatorAction, RecordedAction
+from cfa.incidents.silence import Mute
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
+from cfa.state.database import Commit, StateStore
+from cfa.state.renamed_rows import rename_stored_services
+from fivenines_core.model.renames import Renames
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
+from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.world import START
+
+CHECKS = {"checks": [{"url": "http://example.org/", "name": "front"}]}
+JOB = {"heartbeat": {"every": "1h", "token": "t" * 16}}
+
+
+def rows(story):
+    evaluator = story.evaluator
+    catalogue = ServiceCatalogue(story.config.cfa.listed_services)
+    board = ServiceBoard(evaluator, catalogue, evaluator.incidents(), evaluator.at)
+    return {row["name"]: row for row in map(board.row, board.order)}
+
+
+def count_requests(story, table):
+    series = Series(vantage=Vantage.SERVER, host="web", zone="", operation=OperationClass.CHECK, table=table)
+    at = START + story.second
+    reading = Reading(series=series, at=int(at), counts={Outcome.SUCCESS: 9, Outcome.SERVER_FAULT: 1})
+    story.evaluator.step(
+        FeedEntry(cursor=0, received_at=at, host="web", zone="", vantage=Vantage.SERVER, readings=(reading,))
+    )
+
+
+def places_of(name, stored, path=()):
+    """Yield the path of each key or value that is this name, or a route of it."""
+    if isinstance(stored, str) and stored.partition("/")[0] == name:
+        yield path
+    elif isinstance(stored, dict | list):
+        for key, value in stored.items() if isinstance(stored, dict) else enumerate(stored):
+            yield from places_of(name, key, (*path, "key"))
+            yield from places_of(name, value, (*path, key))
+
+
+def test_an_acknowledged_outage_continues_under_the_new_name():
+    story = Story({"shop": CHECKS})
+    story.run(10)
+    story.run(20, down("shop"))
+    (incident,) = story.evaluator.incidents()
+    story.act("acknowledge", incident.id)
+    sent, spooled = story.kinds(), story.readings(story.second, "az1", down("shop"))
+    story.restart({"market": CHECKS | {"was": "shop"}})
+    story.deliver("az1", spooled)
+    story.second += 1
+    story.run(70, down("market"))
+    (same,) = story.evaluator.incidents()
+    assert (same.id, same.state, same.acknowledged_by) == (incident.id, "open", "ada")
+    assert (same.scope, story.kinds()) == ({"service": "market"}, sent)
+    assert {name: (row["good"], row["bad"]) for name, row in rows(story).items()} == {"market": (10, 91)}
+    story.run(120)
+    assert story.kinds() == [*sent, "resolve"]
+
+
+def test_no_part_of_a_snapshot_keeps_the_former_name():
+    story = Story({"shop": CHECKS | JOB | {"slow": "500ms"}, "blog": {"needs": "shop"}})
+    story.maintain("shop", 5)
+    for rule in (down("shop"), down(), down(), down("shop", "blog")):
+        count_requests(story, "shop/cart")
+        story.run(40, rule)
+    count_requests(story, "shop/cart")
+    assert len({path[0] for path in places_of("shop", msgspec.msgpack.decode(story.evaluator.snapshot()))}) >= 6
+    story.restart({"market": CHECKS | JOB | {"was": "shop", "slow": "500ms"}, "blog": {"needs": "market"}})
+    assert list(places_of("shop", msgspec.msgpack.decode(story.evaluator.snapshot()))) == []
+
+
+@pytest.mark.parametrize("name", ["open", "check", "az1", "page", "service"])
+def test_a_former_name_that_is_also_a_word_of_the_state_changes_nothing_else(name):
+    story = Story({name: CHECKS})
+    story.run(10, down(name))
+    before = story.evaluator.snapshot()
+    story.restart({"market": CHECKS | {"was": name}})
+    story.restart({name: CHECKS | {"was": "market"}})
+    assert story.evaluator.snapshot() == Evaluator.restore(story.config.cfa, before).snapshot()
+
+
+def test_was_that_is_added_later_joins_the_counts_and_moves_the_window():
+    story = Story({"shop": {}})
+    story.maintain("shop", 600)
+    story.run(7)
+    story.restart({"market": {}})
+    story.run(5)
+    for _ in range(2):
+        story.restart({"market": {"was": "shop"}})
+        assert (rows(story)["market"]["good"], rows(story)["market"]["state"]) == (12, "maintenance")
+
+
+def test_stored_incidents_and_actions_get_the_new_name(tmp_path):
+    story = Story({"shop": CHECKS})
+    story.run(10, down("shop"))
+    mute = Mute(id="s", kind="silence", scope={"service": "shop"}, starts_at=0, ends_at=1, author="shop")
+    action = RecordedAction(number=1, after=0, at=0, action=OperatorAction(kind="mute", by="a", subject="s", mute=mute))
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        store.apply(Commit(incidents=((START, story.evaluator.incidents()[0]),), actions=(action,)), START)
+        rename_stored_services(tmp_path / "cfa.sqlite", Renames({"shop": "market"}))
+        (incident,), (recorded,) = store.incidents(), store.actions_after(0)
+    assert (incident.services, incident.affected[0].service) == (("market",), "market")
+    assert (recorded.action.mute.scope, recorded.action.mute.author) == ({"service": "market"}, "shop")

@@ -1,0 +1,141 @@
+"""One row a service: state, figures and order, from the real judgement in virtual time."""
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from cfa.api.metrics import render_in_chunks
+from cfa.config import CfaConfig, Objectives
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.silence import Mute, MuteKind
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.detail import service_detail
+from cfa.services.metrics import service_metrics
+from fivenines.config import parse
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading
+from tests.cfa.service_world import feed, series
+from tests.cfa.world import START
+
+
+def board_of(judge: Evaluator, later: float = 0.0) -> ServiceBoard:
+    return ServiceBoard(judge, ServiceCatalogue(judge.config.services), judge.incidents(), judge.at + later)
+
+
+def rows(judge: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
+    board = board_of(judge, later)
+    return {board.names[number]: board.row(number) for number in board.order}
+
+
+def count(judge: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
+    one, at = replace(series("az1-canary-1", table, table, "az1"), **changes), START + second
+    readings = (Reading(series=one, at=int(at), counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}),)
+    judge.step(FeedEntry(cursor=1, received_at=at, host=one.host, zone="az1", vantage=one.vantage, readings=readings))
+
+
+@pytest.fixture
+def shop_fails() -> Evaluator:
+    judge = Evaluator(CfaConfig(services={"invoices": 2}))
+    for entry in feed(20, lambda second, _, check, __: second >= 10 and check == "shop-orders"):
+        judge.step(entry)
+    return judge
+
+
+def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fails: Evaluator) -> None:
+    found = rows(shop_fails)
+    states = [(name, row["state"]) for name, row in found.items()]
+    assert states == [("shop", "failing"), ("invoices", "unknown"), ("carts", "ok"), ("search", "ok")]
+    assert [found["shop"][key] for key in ("good", "bad", "availability")] == [180, 60, 0.75]
+    assert START + 10 <= found["shop"]["since"] == found["shop"]["incidents"][0]["first_failure_at"] < START + 11
+    assert [found["invoices"][key] for key in ("since", "availability", "budget_remaining")] == [None] * 3
+    assert rows(shop_fails, later=16)["carts"]["state"] == "unknown"
+
+
+def test_numbers_in_names_sort_by_value() -> None:
+    evaluator = Evaluator(CfaConfig(services=dict.fromkeys(("web-10", "web-2", "db", "web-1"), 2)))
+    for name in evaluator.config.services:
+        count(evaluator, 0, name, 1)
+    assert list(rows(evaluator)) == ["db", "web-1", "web-2", "web-10"]
+
+
+def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evaluator) -> None:
+    catalogue = ServiceCatalogue(shop_fails.config.services)
+    board = ServiceBoard(shop_fails, catalogue, [], shop_fails.at)
+    found = service_detail(shop_fails, catalogue, board, *board.find(" SHO "))
+    assert {cell["endpoint"] for cell in found["matrix"]} == {"shop-home", "shop-orders"}
+    bad = {" ".join(part["scope"].values()): part["windows"]["5m"]["bad"] for part in found["parts"]}
+    assert (bad["shop-home"], bad["shop-orders"], bad["az1"], len(bad)) == (0, 60, 20, 8)
+    assert service_detail(shop_fails, catalogue, board, *board.find("invoices"))["matrix"] == []
+
+
+@pytest.mark.parametrize(("kind", "state"), [("maintenance", "maintenance"), ("silence", "failing")])
+def test_maintenance_explains_a_failure_and_a_silence_does_not(
+    shop_fails: Evaluator, kind: MuteKind, state: str
+) -> None:
+    mute = Mute(id="m", kind=kind, scope={"service": "sh*"}, starts_at=START, ends_at=START + 99, author="ann")
+    shop_fails.triage.mutes["m"] = mute
+    shop_fails.tick(shop_fails.at)
+    assert [rows(shop_fails)[name]["state"] for name in ("shop", "search")] == [state, "ok"]
+
+
+def test_a_service_is_unknown_when_its_own_probe_is_overdue() -> None:
+    """One that is probed seldom is not; one that left the configuration is not listed."""
+    text = """
+canary: {cadence_seconds: 10 s}
+cfa: {removed: {service=gone: 1}}
+services: {often: "http://a.example", seldom: {checks: [{get: "http://b.example", every: 10 min}]}}
+"""
+    judge = Evaluator(parse(text, "file").cfa)
+    assert judge.config.services == {"often": 10, "seldom": 600}
+    for name in ("often", "seldom", "gone"):
+        count(judge, 0, name, 1)
+    count(judge, 499, "other", 0, 1)
+    count(judge, 500, "other", 0, 1)
+    found = {name: (row["state"], row["since"]) for name, row in rows(judge).items()}
+    assert found == {"often": ("unknown", START), "seldom": ("ok", None), "other": ("degraded", START + 499)}
+
+
+def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> None:
+    """Servers and customers count the same requests, which are not added up."""
+    judge, read = Evaluator(CfaConfig(services={"store": 2})), OperationClass.STRONG_READ
+    count(judge, 0, "store/a", 70, vantage=Vantage.SERVER)
+    count(judge, 0, "store/b", 30, vantage=Vantage.SERVER)
+    count(judge, 0, "store/a", 55, vantage=Vantage.CUSTOMER)
+    count(judge, 11, "canary", 3, operation=read)
+    count(judge, 11, "second", 4, operation=read)
+    found = {name: (row["kind"], row["state"], row["source"], row["good"]) for name, row in rows(judge).items()}
+    assert found == {"store": ("service", "ok", "counters", 100), "(store)": ("store", "ok", "canaries", 7)}
+    assert rows(judge, later=400)["store"]["state"] == "unknown"
+
+
+def test_the_budget_is_gone_when_the_row_said_it_would_be() -> None:
+    judge = Evaluator(CfaConfig(objectives=Objectives(default=0.99)))
+    for hour in range(11):
+        count(judge, hour * 3600, "shop", *((970, 30) if hour == 10 else (1000, 0)))
+    assert rows(judge)["shop"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
+    for hour in range(11, 15):
+        count(judge, hour * 3600, "shop", 970, 30)
+    assert rows(judge)["shop"]["budget_remaining"] == 0
+
+
+async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
+    judge = Evaluator(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
+    count(judge, 0, "s149", 3, 1)
+    text = (await render_in_chunks(service_metrics(board_of(judge), {}))).decode()
+    (states,) = [family for family in text.split("# HELP ") if family.startswith("cfa_service_state ")]
+    assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
+    assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text
+    assert 'cfa_services{state="unknown"} 149' in text
+
+
+def test_a_limit_keeps_the_counted_parts_that_fail() -> None:
+    evaluator = Evaluator(CfaConfig())
+    for route, bad in (("a", 0), ("b", 9), ("c", 0), ("d", 1)):
+        count(evaluator, 0, f"shop/{route}", 50, bad, vantage=Vantage.SERVER)
+    count(evaluator, 11, "canary", 3, operation=OperationClass.STRONG_READ)
+    catalogue = ServiceCatalogue(())
+    board = ServiceBoard(evaluator, catalogue, [], evaluator.at)
+    found = service_detail(evaluator, catalogue, board, *board.find("shop"), limit=2)
+    assert ([part["scope"]["table"] for part in found["parts"]], found["parts_omitted"]) == (["shop/b", "shop/d"], 2)

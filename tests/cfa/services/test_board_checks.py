@@ -1,0 +1,130 @@
+"""The board's rows for services with checks, from the real evaluator in virtual time."""
+
+from dataclasses import replace
+
+import pytest
+
+from cfa.api.metrics import render_in_chunks
+from cfa.config import CfaConfig
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.silence import Mute
+from cfa.services.blips import blips_view, is_blip
+from cfa.services.history import incident_spans
+from cfa.services.metrics import service_metrics
+from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.wire.observation import Level, Vantage
+from tests.cfa.service_world import feed
+from tests.cfa.services.test_board import board_of, count, rows
+from tests.cfa.world import START
+
+HOUR = range(int(START), int(START) + 3600, 300)
+
+
+def service(name: str, wait: float | None = None, interval: float = 1.0) -> MonitoredService:
+    checks = {name: MonitoredCheck(id=name, interval_seconds=interval, timeout_seconds=2.0)}
+    return MonitoredService(
+        name=name, objective=0.9999, checks=checks, page_after_seconds=wait, probes_per_second=6 / interval
+    )
+
+
+def evaluator_of(*services: MonitoredService) -> Evaluator:
+    return Evaluator(CfaConfig(inventory=Inventory({one.name: one for one in services})))
+
+
+def run(seconds: int, down: dict[str, range], *services: MonitoredService) -> Evaluator:
+    """Probe each service every second; it fails in the seconds that ``down`` gives."""
+    evaluator, checks = evaluator_of(*services), {one.name: (one.name,) for one in services}
+    for entry in feed(seconds, lambda second, name, *_: second in down.get(name, ()), checks):
+        evaluator.step(entry)
+    return evaluator
+
+
+async def test_a_pending_service_is_degraded_and_says_when_it_pages() -> None:
+    evaluator = run(10, {"shop": range(5, 99)}, service("shop", 30.0))
+    row = rows(evaluator)["shop"]
+    assert (row["state"], row["incidents"]) == ("degraded", [])
+    assert (row["page_after_seconds"], row["page_after_reason"]) == (30, "configured")
+    assert row["pending_seconds"] == pytest.approx(4.5, abs=1.5)
+    text = (await render_in_chunks(service_metrics(board_of(evaluator), {"shop": 2}))).decode()
+    assert 'cfa_service_page_after_seconds{reason="configured",service="shop"} 30' in text
+    assert 'cfa_service_pending_seconds{service="shop"}' in text
+    assert 'cfa_service_blips{service="shop"} 2' in text
+
+
+def test_after_a_blip_the_service_is_ok_and_the_blip_is_listed() -> None:
+    evaluator = run(14, {"shop": range(4, 10)}, service("shop", 30.0))
+    row = rows(evaluator)["shop"]
+    assert (row["state"], row["pending_seconds"], row["incidents"]) == ("ok", None, [])
+    (blip,) = blips_view(list(filter(is_blip, evaluator.incidents())), evaluator.config.inventory)["blips"]
+    assert blip["closed_at"] - blip["first_failure_at"] == pytest.approx(6, abs=1)
+    assert [span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)] == ["watch"]
+
+
+def test_a_successful_retry_makes_a_rarely_probed_service_ok() -> None:
+    evaluator = evaluator_of(service("shop", interval=600.0))
+    count(evaluator, 0, "shop", 0, 1)
+    count(evaluator, 1, "shop", 1, level=Level.CONFIRM)
+    count(evaluator, 30, "other", 1)
+    assert rows(evaluator)["shop"]["state"] == "ok"
+
+
+def test_a_service_that_recovered_inside_a_grouped_incident_is_not_failing() -> None:
+    evaluator = run(28, {"db": range(3, 99), "shop": range(3, 12)}, service("db"), service("shop"))
+    (incident,) = evaluator.incidents()
+    assert (incident.state, set(incident.services)) == ("open", {"db", "shop"})
+    assert [(name, row["state"]) for name, row in rows(evaluator).items()] == [("db", "failing"), ("shop", "ok")]
+    assert [incident_spans([incident], name, HOUR)[0]["end"] is None for name in ("db", "shop")] == [True, False]
+
+
+def test_a_service_that_never_was_due_has_no_disruption_in_a_grouped_incident() -> None:
+    evaluator = run(20, {"db": range(3, 99), "shop": range(3, 12)}, service("db"), service("shop", 60.0))
+    assert {span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)} == {"watch"}
+
+
+def test_maintenance_of_one_service_in_a_group_leaves_the_other_failing() -> None:
+    evaluator = run(12, {"db": range(3, 99), "shop": range(3, 99)}, service("db"), service("shop"))
+    window = Mute(id="m", kind="maintenance", scope={"service": "db"}, starts_at=START, ends_at=START + 99, author="a")
+    evaluator.triage.mutes["m"] = window
+    evaluator.tick(evaluator.at)
+    assert {name: row["state"] for name, row in rows(evaluator).items()} == {"db": "maintenance", "shop": "failing"}
+
+
+def test_a_removed_service_is_gone_at_once() -> None:
+    evaluator = Evaluator(CfaConfig(removed={"service=shop": START + 1}))
+    count(evaluator, 0, "shop", 1)
+    assert rows(evaluator) == {}
+
+
+@pytest.mark.parametrize(
+    ("probes", "good", "bad", "state"), [(1, 9, 1, "ok"), (1, 0, 2, "degraded"), (0, 9, 0, "unknown")]
+)
+def test_the_state_is_the_worse_of_checks_and_counters(probes: int, good: int, bad: int, state: str) -> None:
+    evaluator = evaluator_of(service("shop", interval=60.0))
+    count(evaluator, 0, "shop/orders", good, bad, vantage=Vantage.SERVER)
+    count(evaluator, 11, "shop" if probes else "other", 1)
+    row = rows(evaluator)["shop"]
+    assert row["state"] == state
+    assert row["counters"] == ({"good": good, "bad": bad, "availability": good / (good + bad)} if probes else None)
+
+
+def test_the_budget_is_that_of_30_days_and_is_the_one_that_the_page_uses() -> None:
+    evaluator = run(12, {"shop": range(2, 99)}, service("shop"), service("search"))
+    row, (incident,) = rows(evaluator)["shop"], evaluator.incidents()
+    assert row["budget_failures"] == pytest.approx(1555.2)
+    assert row["full_budget_remaining"] == pytest.approx(1 - 60 / 1555.2)
+    assert row["budget_remaining"] < -1000
+    assert incident.evidence.budget_burned == pytest.approx(1 - row["full_budget_remaining"], rel=0.1)
+    assert row["full_budget_gone_at"] - evaluator.at == pytest.approx((1555.2 - 60) / 5, rel=0.01)
+
+
+def test_without_planned_probes_both_budgets_are_the_same() -> None:
+    row = rows(run(5, {}, replace(service("shop"), probes_per_second=0.0)))["shop"]
+    assert (row["budget_failures"], row["full_budget_remaining"]) == (None, row["budget_remaining"])
+
+
+def test_watched_since_is_set_until_30_days_have_passed() -> None:
+    evaluator = evaluator_of(service("shop"))
+    count(evaluator, 0, "shop", 1)
+    count(evaluator, 7_200, "shop", 1)
+    assert rows(evaluator)["shop"]["watched_since"] == START // 3600 * 3600
+    assert rows(evaluator, later=30 * 86_400 - 10_800)["shop"]["watched_since"] is None

@@ -1,0 +1,24 @@
+"""docs/reference/reasons.md holds the catalogue of reasons. ``REWRITE_SCRIPTS=1 pytest`` writes its tables again."""
+
+import os
+import re
+from pathlib import Path
+
+from fivenines_core.model.reasons import CHECK_REASONS, NETWORK_REASONS, STORE_REASONS
+
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "reasons.md"
+HEAD = "| Reason | Outcome | A page says | First step |\n| --- | --- | --- | --- |\n"
+
+
+def table(reasons) -> str:
+    rows = (f"| `{code}` | {r.outcome.replace('_', ' ')} | {r.phrase} | {r.step} |\n" for code, r in reasons.items())
+    return HEAD + "".join(rows)
+
+
+def test_the_page_has_every_reason_with_its_outcome_phrase_and_step() -> None:
+    tables = [table(reasons) for reasons in (NETWORK_REASONS, CHECK_REASONS, STORE_REASONS)]
+    pattern = re.compile(rf"{re.escape(HEAD)}(?:\|.*\n)*")
+    if os.environ.get("REWRITE_SCRIPTS"):
+        remaining = iter(tables)
+        PAGE.write_text(pattern.sub(lambda _: next(remaining), PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+    assert pattern.findall(PAGE.read_text(encoding="utf-8")) == tables
