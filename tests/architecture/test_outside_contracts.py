@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.architecture.test_house_rules import PACKAGES, ROOT
+from tests.architecture.source_tree import PACKAGES, ROOT
 
 FROM_PYPI = re.compile(
     r"""(?:\b(?:pip3?|pipx|uv\ tool)\ install|\bpipx\ run|\buv\ add|\buvx|\bpoetry\ add)  # an installer,

@@ -13,7 +13,7 @@ from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.kinds.registry import expand_shorthand
 from canary.kinds.runner import CheckRunner
-from tests.canary.kinds.test_checks import HOST, check
+from tests.canary.kinds.check_runs import HOST, check
 from tests.ports import free_port
 
 

@@ -15,13 +15,8 @@ from fivenines_core.wire.codec import FailureRow, IntervalRow
 from fivenines_core.wire.counts import collect, counts_of
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.world import REFUSED, START, Answer, Attempt, World
-
-OUTAGE, SECONDS = 65.0, 130.0
-
-
-def refused(_world: World, attempt: Attempt) -> Answer | None:
-    return REFUSED if attempt.endpoint == "standard" else None
+from tests.cfa.backtest_samples import OUTAGE, SECONDS, refused
+from tests.cfa.world import START, World
 
 
 @pytest.fixture(scope="module")

@@ -7,31 +7,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import aiohttp
 import pytest
 
 from cfa import process as server
-from cfa.config import CfaConfig, Destination
+from cfa.config import Destination
 from cfa.incidents.notification import UNANSWERED_SECONDS
 from fivenines_core.wire.observation import Vantage
+from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
-from tests.ports import free_port
-
-
-async def get(config: CfaConfig, path: str) -> tuple[int, Any]:
-    async with aiohttp.ClientSession() as session, session.get(f"http://{config.host}:{config.port}{path}") as answer:
-        return answer.status, await (answer.text() if path == "/metrics" else answer.json())
-
-
-def config_for(tmp_path: Path, collector: str, *destinations: Destination, **changes: Any) -> CfaConfig:
-    return CfaConfig(
-        host="127.77.7.1",
-        port=free_port("127.77.7.1"),
-        collector=collector,
-        data_dir=tmp_path,
-        destinations=destinations,
-        **changes,
-    )
 
 
 async def test_a_page_travels_from_the_feed_to_log_webhook_and_api(tmp_path: Path) -> None:

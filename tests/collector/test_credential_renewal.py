@@ -17,7 +17,7 @@ from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.reloading import ReloadingValue
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.wire.codec import encode
-from tests.collector.api.test_access import Authority, post, trusting
+from tests.collector.api.tls_support import Authority, post, trusting
 from tests.collector.outage import collector_config, receiver_config, until_told
 from tests.collector.samples import Client, make_batch, running
 from tests.dashboards.peers import program

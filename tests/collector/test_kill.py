@@ -3,9 +3,7 @@
 import asyncio
 import contextlib
 import random
-import sys
-from collections.abc import AsyncIterator, Callable
-from pathlib import Path
+from collections.abc import Callable
 
 import aiohttp
 import pytest
@@ -13,39 +11,10 @@ import pytest
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import decode_feed
 from fivenines_core.wire.observation import Outcome
+from tests.collector.child_process import process
 from tests.collector.samples import Client, make_batch
 
-ROOT = Path(__file__).resolve().parents[2]
-PROGRAM = """
-import asyncio, sys
-from collector.config import CollectorConfig
-from collector.process import run
-asyncio.run(run(CollectorConfig.model_validate_json(sys.argv[1])))
-"""
 HOSTS = tuple(f"az{zone}-canary-{n}" for zone in (1, 2, 3) for n in (1, 2))
-
-
-@contextlib.asynccontextmanager
-async def process(config: CollectorConfig) -> AsyncIterator[asyncio.subprocess.Process]:
-    """A collector of its own process, killed on leaving."""
-    child = await asyncio.create_subprocess_exec(sys.executable, "-c", PROGRAM, config.model_dump_json(), cwd=ROOT)
-    try:
-        await until_ready(config)
-        yield child
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            child.kill()
-        await child.wait()
-
-
-async def until_ready(config: CollectorConfig) -> None:
-    async with asyncio.timeout(20), aiohttp.ClientSession() as session:
-        while True:
-            with contextlib.suppress(aiohttp.ClientError):
-                async with session.get(f"http://{config.host}:{config.port}/ready") as answer:
-                    if answer.status == 200:
-                        return
-            await asyncio.sleep(0.02)
 
 
 class Sender:

@@ -26,7 +26,7 @@ from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.status import render_screen
 from fivenines.commands.views import incident_table, incident_text
-from tests.cfa.incidents.test_triage import Quiet
+from tests.cfa.incidents.quiet_evaluator import Quiet
 from tests.ports import free_port
 
 

@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 
-from tests.end_to_end.test_reload import until
+from tests.end_to_end.reload_support import until
 
 ROOT = Path(__file__).resolve().parents[2]
 DOMAIN = "example.org"

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from tests.end_to_end.conftest import unique_table_name
-from tests.end_to_end.test_services import eventually
+from tests.end_to_end.polling import eventually
 
 pytestmark = pytest.mark.end_to_end
 ENDPOINTS = ("standard", "fips", "dualstack", "account")

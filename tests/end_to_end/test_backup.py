@@ -18,7 +18,7 @@ from typer.testing import CliRunner
 
 from fivenines.cli import app
 from tests.end_to_end.conftest import FIVENINES
-from tests.end_to_end.test_reload import until
+from tests.end_to_end.reload_support import until
 from tests.ports import free_port
 from tests.site import Server, site
 

@@ -11,7 +11,7 @@ import pytest
 from playwright.async_api import Page, expect
 
 from tests.dashboards.browser import browser, violations
-from tests.end_to_end.test_services import eventually
+from tests.end_to_end.polling import eventually
 from tests.ports import free_port
 from tests.site import Site, site
 

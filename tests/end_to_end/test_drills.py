@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from tests.end_to_end.test_services import eventually
+from tests.end_to_end.polling import eventually
 
 pytestmark = pytest.mark.end_to_end
 

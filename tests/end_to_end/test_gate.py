@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.end_to_end.test_watch import FIVENINES, watching
+from tests.end_to_end.watch_process import FIVENINES, watching
 from tests.site import Server
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.slow]

@@ -9,7 +9,7 @@ from urllib.request import urlopen
 import pytest
 import yaml
 
-from tests.end_to_end.test_reload import FIVENINES, told, until
+from tests.end_to_end.reload_support import FIVENINES, told, until
 from tests.ports import free_port
 from tests.site import site
 

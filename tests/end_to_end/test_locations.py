@@ -16,7 +16,7 @@ import pytest
 
 from tests.dashboards.peers import program
 from tests.end_to_end.machines import Machine, blocks, network, posts, triggers
-from tests.end_to_end.test_reload import until
+from tests.end_to_end.reload_support import until
 
 pytestmark = pytest.mark.end_to_end
 PAGE = "guide/locations.md"

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.end_to_end.containers import ENTRYPOINT, INSTALL, mount, start_container
 from tests.end_to_end.machines import blocks, copy_deploy, network
-from tests.end_to_end.test_locations_deployed import ENTRYPOINT, INSTALL, mount, start_container
-from tests.end_to_end.test_reload import until
+from tests.end_to_end.reload_support import until
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 PAGE = "guide/operating.md"

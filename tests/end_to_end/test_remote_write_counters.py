@@ -12,7 +12,7 @@ import pytest
 
 from tests.collector.receivers import real
 from tests.dashboards.peers import prometheus
-from tests.end_to_end.test_services import _asked, _counted
+from tests.end_to_end.polling import _asked, _counted
 from tests.ports import free_port
 from tests.site import site
 

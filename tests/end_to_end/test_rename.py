@@ -6,7 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from tests.end_to_end.test_reload import FIVENINES, Setup, failures, told, until
+from tests.end_to_end.reload_support import FIVENINES, Setup, failures, told, until
 from tests.site import site
 
 pytestmark = pytest.mark.end_to_end

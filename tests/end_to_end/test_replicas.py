@@ -6,7 +6,7 @@ import json
 import aiohttp
 import pytest
 
-from tests.collector.scrape.test_replicas import START, Replica, application, haproxy, serving, until
+from tests.collector.scrape.replica_servers import START, Replica, application, haproxy, serving, until
 from tests.ports import free_port
 from tests.site import site
 

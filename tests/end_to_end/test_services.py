@@ -5,21 +5,19 @@ import signal
 import socket
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
-from urllib.request import Request, urlopen
 
 import pytest
 from prometheus_client import CollectorRegistry, Counter, start_http_server
 
+from tests.end_to_end.polling import _asked, _counted, eventually
 from tests.ports import free_port
 from tests.site import Site, site
 
 pytestmark = pytest.mark.end_to_end
-PATIENCE_SECONDS = 180.0
 
 
 @pytest.fixture
@@ -42,15 +40,6 @@ def folder(tmp_path: Path, shop: Site, hook: Site) -> Path:
     watched = {"services": {"shop": shop.url("/health")}, "notify": {"webhook": hook.url()}}
     (tmp_path / "fivenines.yaml").write_text(json.dumps(watched | own), encoding="utf-8")
     return tmp_path
-
-
-def eventually(holds: Callable[[], Any], otherwise: Callable[[], object]) -> Any:
-    """What ``holds`` returns once it is true; a slow machine is waited for."""
-    until = time.monotonic() + PATIENCE_SECONDS
-    while not (found := holds()):
-        assert time.monotonic() < until, otherwise()
-        time.sleep(0.2)
-    return found
 
 
 def told(hook: Site, status: str) -> float:
@@ -130,20 +119,3 @@ def test_a_service_can_be_known_by_its_own_counters_alone(up: Any, folder: Path)
     finally:
         server.shutdown()
         thread.join()
-
-
-def _asked(folder: Path, written: dict[str, Any], path: str) -> Any:
-    """What the collector answers to whoever may read."""
-    token = (folder / ".fivenines/secrets/collector_token").read_text(encoding="utf-8").strip()
-    url = f"http://127.0.0.1:{written['collector']['port']}{path}"
-    with urlopen(Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=60) as answer:
-        return json.load(answer)
-
-
-def _counted(folder: Path, written: dict[str, Any], total: int) -> dict[str, dict[str, int]]:
-    """The ledger's sums by part; nothing until there are so many requests."""
-    rows = _asked(folder, written, f"/v1/intervals?start={time.time() - 3600}&end={time.time() + 600}&by=table")
-    found: dict[str, dict[str, int]] = {}
-    for row in rows:
-        found.setdefault(row["series"]["table"], {}).update({key: n for key, n in row["counts"].items() if n})
-    return found if sum(n for counts in found.values() for n in counts.values()) >= total else {}

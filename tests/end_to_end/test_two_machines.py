@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.end_to_end.machines import Machine, blocks, copy_deploy, network, triggers
-from tests.end_to_end.test_reload import until
+from tests.end_to_end.reload_support import until
 
 pytestmark = pytest.mark.end_to_end
 PAGE = "reference/shared-file.md"

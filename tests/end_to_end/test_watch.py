@@ -1,51 +1,22 @@
 """From an address to a page: what `fivenines watch` starts tells a webhook when the service begins to fail."""
 
-import signal
 import subprocess
-import sys
 import urllib.error
 import urllib.request
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
+from tests.end_to_end.watch_process import FIVENINES, watching
 from tests.ports import free_port
 from tests.site import Site, site
 
 pytestmark = pytest.mark.end_to_end
-FIVENINES = str(Path(sys.executable).parent / "fivenines")
 KEY = "9aa3d95b3bc440fa88ea12eaa4456161"
 PATIENCE_SECONDS = 180.0
 """Long enough for any machine; how fast it is, the test prints."""
-
-
-@contextmanager
-def watching(folder: Path, *arguments: str) -> Iterator[str]:
-    """`fivenines watch` as a user runs it, beside whatever else is up here; what it prints until it is ready."""
-    ports = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
-    own = {**ports, "canary": {"admin_ports": {"local": free_port()}}}
-    (folder / "fivenines.yaml").write_text(yaml.safe_dump(own))
-    command = [FIVENINES, "watch", *arguments]
-    with (folder / "errors").open("w") as errors:
-        process = subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=errors, text=True)
-    assert process.stdout is not None
-    try:
-        said = ""
-        for line in process.stdout:
-            said += line
-            if "Stop" in line:
-                break
-        else:
-            pytest.fail(f"it did not start:\n{said}{(folder / 'errors').read_text()}")
-        assert f"http://127.0.0.1:{ports['console']['port']}" in said
-        yield said
-    finally:
-        process.send_signal(signal.SIGINT)
-        process.wait(60)
 
 
 def first_page(hook: Site) -> tuple[float, dict[str, Any]]:

@@ -25,7 +25,7 @@ from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS
 from tests.collector.bulk.frames import NOW, counts, names, open_store
 from tests.collector.history.history_samples import DAY, SERIES
-from tests.collector.ledger.test_sealing import World
+from tests.collector.ledger.sealing_world import World
 
 
 async def keep_a_day(folder):

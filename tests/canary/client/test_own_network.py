@@ -16,7 +16,7 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.kinds.http import HttpCheck
 from fivenines_core.wire.observation import Phase
-from tests.canary.running.test_process import free_ports, running
+from tests.canary.running.fake_stack import free_ports, running
 from tests.canary.world import collector_server, config, dns_server, store_server
 
 HEAD = "Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT\n"

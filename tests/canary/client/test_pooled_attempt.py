@@ -6,7 +6,7 @@ from collections.abc import Callable
 from canary.client.faults import Fault
 from canary.client.pooled_attempt import PooledAttempt
 from fivenines_core.wire.observation import Connection, Phase
-from tests.canary.client.test_attempt import Bench, bench
+from tests.canary.client.attempt_bench import Bench, bench
 
 
 async def landed(world: Bench, *, seconds: float = 2.0, meanwhile: Callable[[], None] = lambda: None) -> PooledAttempt:

@@ -8,15 +8,9 @@ from canary.client.classify import TIMEOUT_REASONS, classify_response
 from canary.dynamodb.rejections import LIST_TABLES, WAIT_SECONDS, RejectionTracker
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import Unobserved
-from tests.canary.running.test_process import (
-    FakeCollector,
-    collector_server,
-    config,
-    dns_server,
-    free_ports,
-    store_server,
-)
-from tests.canary.running.test_process import running as canary
+from tests.canary.running.fake_stack import free_ports
+from tests.canary.running.fake_stack import running as canary
+from tests.canary.world import FakeCollector, collector_server, config, dns_server, store_server
 
 GET, PUT = "DynamoDB_20120810.GetItem", "DynamoDB_20120810.PutItem"
 

@@ -10,8 +10,9 @@ from canary.config.tables import tables
 from canary.dynamodb import old_items
 from canary.dynamodb.items import ItemValue, as_item
 from fivenines_core.wire.observation import OperationClass, Outcome
-from tests.canary.running.test_process import FakeStore, collector_server, config, dns_server, free_ports, store_server
-from tests.canary.running.test_process import running as canary
+from tests.canary.running.fake_stack import free_ports
+from tests.canary.running.fake_stack import running as canary
+from tests.canary.world import FakeStore, collector_server, config, dns_server, store_server
 
 
 def test_what_an_endpoint_leaves_out_all_share() -> None:

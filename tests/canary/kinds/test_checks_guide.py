@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.canary.kinds.test_checks import run
+from tests.canary.kinds.check_runs import run
 from tests.canary.shop import ENVIRONMENT, running_shop
-from tests.canary.web.test_real_servers import checks_of
+from tests.canary.web.documented_checks import checks_of
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/guide/checks.md"
 

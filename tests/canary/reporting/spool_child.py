@@ -13,7 +13,7 @@ from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import Reporter
 from canary.reporting.transport_setup import build_result_transport
 from canary.schedule.plan import hosts
-from tests.canary.reporting.test_spool import series
+from tests.canary.reporting.spool_samples import series
 
 
 def config_of(folder: Path, url: str) -> CanaryConfig:

@@ -6,7 +6,7 @@ import pytest
 
 from fivenines.config import parse
 from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
-from tests.canary.running.test_process import free_ports, running, world
+from tests.canary.running.fake_stack import free_ports, running, world
 from tests.canary.world import config
 
 

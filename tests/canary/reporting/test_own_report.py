@@ -17,7 +17,7 @@ from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport, Unus
 from fivenines_core.wire.codec import Batch, encode_batch
 from fivenines_core.wire.series import Health
 from tests.canary.reporting.transports import until, way
-from tests.canary.running.test_process import free_ports, running
+from tests.canary.running.fake_stack import free_ports, running
 from tests.canary.world import collector_server
 from tests.collector.samples import make_batch
 

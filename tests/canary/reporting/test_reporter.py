@@ -20,9 +20,9 @@ from canary.reporting.transport_setup import build_transports
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import encode
 from fivenines_core.wire.series import Health
-from tests.canary.reporting.test_spool import observation, series
+from tests.canary.reporting.spool_samples import observation, series
 from tests.canary.world import collector_server
-from tests.collector.api.test_access import Authority
+from tests.collector.api.tls_support import Authority
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port
 

@@ -10,45 +10,11 @@ from canary.reporting.counts import FLUSH_THRESHOLD, BatchContent, ResultCounts
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Cell
 from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, encode
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Series
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health
+from tests.canary.reporting.spool_samples import observation, second, series
 
 CELL = Cell(0, "standard", OperationClass.WRITE, Connection.FRESH)
-
-
-def series(partition: str = "p1") -> Series:
-    return Series(
-        vantage=Vantage.CANARY,
-        host="h",
-        zone="z",
-        operation=OperationClass.WRITE,
-        table="canary",
-        endpoint="standard",
-        connection=Connection.FRESH,
-        partition=partition,
-    )
-
-
-def observation(at: float, outcome: Outcome = Outcome.TIMEOUT) -> Observation:
-    return Observation(
-        at=at,
-        endpoint="standard",
-        connection=Connection.FRESH,
-        operation=OperationClass.WRITE,
-        table="canary",
-        outcome=outcome,
-        reason="deadline",
-        detail="x" * 200,
-        request_id="R" * 52,
-    )
-
-
-def second(at: int, failures: int = 0) -> BatchContent:
-    tally = ResultCounts()
-    tally.success(series(), at, 3.0)
-    for _ in range(failures):
-        tally.failure(series(), observation(at))
-    return tally.flush()
 
 
 def spool(**changes: Any) -> Spool:

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from canary.reporting.spool_files import DiskStore
-from tests.canary.reporting.test_spool import second
-from tests.canary.reporting.test_spool_streams import Ledger, drain, kill, life
+from tests.canary.reporting.spool_runs import Ledger, drain, kill, life
+from tests.canary.reporting.spool_samples import second
 
 
 class Platter:

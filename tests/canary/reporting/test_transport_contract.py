@@ -10,7 +10,8 @@ from canary.reporting.backlog import BoundBatch
 from canary.reporting.transport import SendResult
 from fivenines_core.wire.codec import Batch, encode
 from fivenines_core.wire.observation import Outcome
-from tests.canary.reporting.transports import WAYS, Way, until, way
+from tests.canary.reporting.ledger_counts import holds
+from tests.canary.reporting.transports import WAYS, Way, way
 from tests.collector.samples import Client, make_batch
 
 pytestmark = pytest.mark.peer("nats-server")
@@ -22,27 +23,12 @@ async def one(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[W
         yield found
 
 
-async def counted(client: Client) -> int:
-    """Attempts in the ledger."""
-    return sum(sum(row.counts.values()) for row in await client.rows())
-
-
 async def unobserved(client: Client) -> list[tuple[str, int]]:
     """Reason and count of what is not observed."""
     now = time.time()
     status, rows = await client.get("/v1/unobserved", params={"start": f"{now - 1e6:.0f}", "end": f"{now + 1000:.0f}"})
     assert status == 200
     return sorted((row["reason"], row["count"]) for row in rows)
-
-
-async def holds(client: Client, wanted: int) -> None:
-    """The ledger comes to hold this, and no more."""
-
-    async def enough() -> bool:
-        return await counted(client) >= wanted
-
-    await until(enough)
-    assert await counted(client) == wanted
 
 
 async def test_an_offer_that_is_taken_is_in_the_ledger(one: Way) -> None:

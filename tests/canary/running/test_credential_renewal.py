@@ -18,9 +18,9 @@ from canary.reporting.transport import SendResult
 from canary.reporting.transport_setup import build_transports
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import encode
-from tests.canary.kinds.test_checks import check, run, site
+from tests.canary.kinds.check_runs import check, run, site
 from tests.canary.world import certificate
-from tests.collector.api.test_access import Authority
+from tests.collector.api.tls_support import Authority
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port
 

@@ -7,9 +7,6 @@ import itertools
 import json
 import math
 import time
-import urllib.error
-import urllib.request
-from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
@@ -17,21 +14,16 @@ import pytest
 from pydantic import TypeAdapter
 
 from canary.client.classify import TIMEOUT_REASONS
-from canary.config import CanaryConfig, SdkConfig
+from canary.config import SdkConfig
 from canary.kinds.registry import AnyCheck
 from canary.running import process
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
+from tests.canary.running.fake_stack import call, free_ports, running, world
 from tests.canary.world import (
     ADDRESSES,
     Answer,
-    FakeCollector,
-    FakeDns,
-    FakeStore,
     certificate,
-    collector_server,
     config,
-    dns_server,
-    store_server,
 )
 from tests.ports import free_port
 from tests.timing import stopwatch
@@ -41,46 +33,6 @@ from tests.timing import stopwatch
 def tireless(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nobody is recused because the machine stood still for a moment: true as it would be, it is not what these tests are about."""
     monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
-
-
-def free_ports(zones: tuple[str, ...] = ("az1", "az2", "az3")) -> dict[str, int]:
-    return {zone: free_port() for zone in zones}
-
-
-@contextlib.asynccontextmanager
-async def running(settings: CanaryConfig, zone: str = "az1") -> AsyncIterator[asyncio.Event]:
-    """The process of one zone."""
-    ready = asyncio.Event()
-    task = asyncio.create_task(process.run(settings, zone, ready))
-    try:
-        yield ready
-    finally:
-        task.cancel()
-        with contextlib.suppress(asyncio.CancelledError):
-            await task
-
-
-@contextlib.asynccontextmanager
-async def world() -> AsyncIterator[tuple[FakeDns, FakeStore, FakeCollector]]:
-    async with dns_server() as dns, store_server() as store, collector_server() as collector:
-        yield dns, store, collector
-
-
-async def call(
-    port: int, path: str, body: object = None, method: str | None = None, token: str | None = None
-) -> tuple[int, bytes]:
-    def ask() -> tuple[int, bytes]:
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", data, method=method)
-        if token:
-            request.add_header("Authorization", f"Bearer {token}")
-        try:
-            with urllib.request.urlopen(request, timeout=5) as answer:
-                return answer.status, answer.read()
-        except urllib.error.HTTPError as error:
-            return error.code, error.read()
-
-    return await asyncio.to_thread(ask)
 
 
 async def test_every_cell_of_every_host_succeeds_and_is_reported() -> None:

@@ -16,9 +16,10 @@ from canary.web.retry_after import pause_seconds
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Connection, Level, OperationClass
-from tests.canary.kinds.test_checks import site
-from tests.canary.running.test_process import collector_server, config, dns_server, free_ports, store_server
-from tests.canary.running.test_process import running as canary
+from tests.canary.kinds.check_runs import site
+from tests.canary.running.fake_stack import free_ports
+from tests.canary.running.fake_stack import running as canary
+from tests.canary.world import collector_server, config, dns_server, store_server
 
 
 def http(name: str, **settings: Any) -> HttpCheck:

@@ -14,8 +14,9 @@ from collector.config.jetstream import JetStreamIntakeConfig
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.reporting.transports import Nats
-from tests.canary.running.test_process import call, config, dns_server, free_ports, store_server
-from tests.canary.running.test_process import running as canary
+from tests.canary.running.fake_stack import call, free_ports
+from tests.canary.running.fake_stack import running as canary
+from tests.canary.world import config, dns_server, store_server
 from tests.collector.samples import Client
 from tests.collector.samples import running as collector
 from tests.ports import free_port

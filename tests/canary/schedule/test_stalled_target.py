@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from canary.schedule.schedule import Schedule, Step
-from tests.canary.running.test_process import free_ports, running
+from tests.canary.running.fake_stack import free_ports, running
 from tests.canary.world import FakeStore, collector_server, config, dns_server
 
 STALL_SECONDS = 2.0

@@ -9,7 +9,7 @@ from canary.client.response import Response
 from canary.patterns.match import search_here
 from canary.web.expectations import Mismatch, verify_response
 from fivenines_core.wire import attributes
-from tests.canary.kinds.test_checks import check, run, site, talker
+from tests.canary.kinds.check_runs import check, run, site, talker
 
 NGINX = """<html>\r\n<head><title>502 Bad Gateway</title></head>\r\n<body>\r
 <center><h1>502 Bad Gateway</h1></center>\r\n<hr><center>nginx/1.24.0</center>\r\n</body>\r\n</html>\r

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from fivenines.config import parse
-from tests.canary.kinds.test_checks import check, run
+from tests.canary.kinds.check_runs import check, run
 from tests.canary.shop import ENVIRONMENT, running_shop
+from tests.canary.web.documented_checks import checks_of
 
 pytestmark = pytest.mark.peer
 
@@ -30,11 +30,6 @@ def shop(started, monkeypatch):
         monkeypatch.setenv(name, value)
     started.broken = None
     return started
-
-
-def checks_of(example, shop):
-    text = example.replace("https://shop.example", shop.url).replace("https://login.example", shop.login_url)
-    return parse(f"defaults: {{ca_file: {shop.folder}/cert.pem}}\n{text}", "example.yaml").canary.checks
 
 
 @pytest.mark.parametrize("example", HTTP + JOURNEYS, ids=lambda example: str(len(example)))

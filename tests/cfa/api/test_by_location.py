@@ -29,11 +29,11 @@ from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import sum_rows
-from tests.cfa.api.test_service_routes import collector, engine
+from tests.cfa.api.running_engine import collector, engine
+from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import eventually, running
-from tests.cfa.test_process import config_for, get
 from tests.collector import samples
-from tests.dashboards.console.test_pages import text_of
+from tests.dashboards.console.page_support import text_of
 from tests.ports import free_port
 
 DAY = Period.parse("2025-11-26")

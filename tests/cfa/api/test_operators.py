@@ -12,8 +12,8 @@ import pytest
 from cfa import process as server
 from cfa.api.operators import MAX_ACTIONS_PER_MINUTE
 from fivenines_core.model.listening import is_loopback
+from tests.cfa.process_support import config_for
 from tests.cfa.shell_world import FakeCollector, running, serving
-from tests.cfa.test_process import config_for
 
 Ask = Any
 

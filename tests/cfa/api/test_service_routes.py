@@ -1,47 +1,19 @@
 """Services, their history and the search for incidents over HTTP, with real collectors behind the alarm engine."""
 
-import asyncio
-import contextlib
 import time
-from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from cfa import process
 from cfa.api import history
-from cfa.config import CfaConfig
 from cfa.incidents.incident import TimelineEntry
 from cfa.state.database import Commit, StateStore
-from collector.config import CollectorConfig
-from fivenines_core.wire.observation import OperationClass, Outcome
-from fivenines_core.wire.series import Reading
-from tests.cfa.shell_world import FakeCollector, eventually, incident, running, serving
-from tests.cfa.test_process import config_for, get
+from tests.cfa.api.running_engine import collector, engine, post
+from tests.cfa.process_support import config_for, get
+from tests.cfa.shell_world import FakeCollector, eventually, incident, serving
 from tests.collector import samples
 from tests.ports import free_port
-
-
-@contextlib.asynccontextmanager
-async def engine(config: CfaConfig) -> AsyncIterator[CfaConfig]:
-    ready = asyncio.Event()
-    async with running(process.run(config, ready)):
-        await asyncio.wait_for(ready.wait(), 60)
-        yield config
-
-
-def collector(folder: Path) -> contextlib.AbstractAsyncContextManager[samples.Client]:
-    return samples.running(CollectorConfig(port=free_port(), data_dir=folder, seal_after_seconds=0))
-
-
-async def post(
-    client: samples.Client, sequence: int, at: float, good: int, bad: int, *, host: str = "az1-canary-1"
-) -> None:
-    series = samples.make_series(host, table="shop", endpoint="shop", operation=OperationClass.CHECK)
-    counts = {Outcome.SUCCESS: good, Outcome.TIMEOUT: bad, Outcome.THROTTLED: 7}
-    reading = Reading(series=series, at=int(at), counts=counts, latency=(0, 0, 0, 0, good, *(0,) * 8))
-    assert (await client.post(samples.make_batch(sequence, host=host, readings=(reading,))))[0] == 200
 
 
 async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: Path) -> None:

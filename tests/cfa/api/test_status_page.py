@@ -13,9 +13,9 @@ from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from cfa.state.database import RETENTION_SECONDS, Commit, StateStore
 from fivenines_core.model.inventory import Inventory
-from tests.cfa.api.test_service_routes import collector, engine, post
+from tests.cfa.api.running_engine import collector, engine, post
+from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import FakeCollector, eventually, incident, serving
-from tests.cfa.test_process import config_for, get
 
 
 async def act(config, path, **body):

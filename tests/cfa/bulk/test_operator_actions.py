@@ -18,9 +18,10 @@ from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from cfa.state.database import Commit, StateStore
 from cfa.statistics.objective import Objective
-from tests.cfa.bulk.test_runner import Collector, committer_of, dying, live, outcome, story
+from tests.cfa.bulk.notifications import lines, told
+from tests.cfa.bulk.runner_support import Collector, committer_of, dying, live, outcome, story
 from tests.cfa.detectors.counters.feeding import BEGIN
-from tests.cfa.incidents.test_triage import Quiet
+from tests.cfa.incidents.quiet_evaluator import Quiet
 
 
 @pytest.fixture(autouse=True)
@@ -70,16 +71,6 @@ async def lived(folder: Path, *script: tuple[int, str, dict[str, Any]]) -> dict[
     """The outcome of one undisturbed life."""
     operators = Operators(folder, script)
     return outcome(folder, await live(folder, operators, operators.of))
-
-
-def told(found: dict[str, Any]) -> list[tuple[str, int]]:
-    """What the webhook was told."""
-    return [(event, n) for _, event, n, place in found["told"] if place == "webhook"]
-
-
-def lines(incident: dict[str, Any]) -> list[tuple[str, str, str | None]]:
-    """Its timeline without times."""
-    return [(line["event"], line["reason"], line["by"]) for line in incident["timeline"] if line["reason"] != "figures"]
 
 
 @pytest.mark.parametrize("scope", [{"table": "orders-*"}, {"region": "local"}])

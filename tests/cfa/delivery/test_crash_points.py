@@ -25,7 +25,7 @@ from cfa.engine.engine import Engine
 from cfa.incidents.notification import Notification
 from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.engine.test_engine import TIMELINE
+from tests.cfa.engine.scripted_runs import TIMELINE
 from tests.cfa.shell_world import ScriptedJudgement, eventually
 
 T = TypeVar("T")

@@ -10,7 +10,7 @@ import pytest
 from pydantic import ValidationError
 
 from cfa import process as server
-from cfa.config import CfaConfig
+from cfa.config import CfaConfig, Destination
 from cfa.config.destinations import Route
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer
@@ -34,6 +34,7 @@ from cfa.incidents.notification import DrillDelivery, Notification, PendingNotif
 from cfa.messages.labels import alert_labels
 from cfa.messages.message import MessageContext
 from cfa.state.database import Commit, StateStore
+from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import (
     EPOCH,
     FakeCollector,
@@ -45,7 +46,6 @@ from tests.cfa.shell_world import (
     running,
     serving,
 )
-from tests.cfa.test_process import Destination, config_for, get
 
 TUESDAY_TEN = 1_764_064_800.0 + 6 * 86_400  # 2025-12-01 was a Monday
 

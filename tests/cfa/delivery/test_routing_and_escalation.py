@@ -25,7 +25,7 @@ from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_store
 from cfa.incidents.incident import BlastRadius, Incident, IncidentEvent
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.database import Commit, StateStore
-from tests.cfa.delivery.test_outbox import HandClock, Place, closed, plan, put
+from tests.cfa.delivery.outbox_support import HandClock, Place, closed, plan, put
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, running, serving, updated
 
 

@@ -7,13 +7,14 @@ from pathlib import Path
 import pytest
 
 from cfa import process as server
+from cfa.config import Destination
 from cfa.delivery.dispatch import DeliveryMonitor
 from cfa.delivery.outbox import Outbox
 from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.engine.background import BackgroundTasks
 from cfa.incidents.actions import RESOLVED
+from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
-from tests.cfa.test_process import Destination, config_for, get
 
 
 class Times:

@@ -10,14 +10,12 @@ import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 from unittest import mock
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cfa.config import CfaConfig
 from cfa.engine import engine as engine_module
 from cfa.engine.engine import Engine
 from cfa.engine.recovery import STATE_LOST, responding_cells
@@ -26,6 +24,7 @@ from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Unobserved
+from tests.cfa.engine.scripted_runs import CONFIG, TIMELINE, Killed, ListFeed, live_once, told
 from tests.cfa.shell_world import (
     FakeCollector,
     Receiver,
@@ -36,26 +35,6 @@ from tests.cfa.shell_world import (
 )
 from tests.ports import free_port
 
-CONFIG = CfaConfig()
-TIMELINE = [
-    entry(cursor, word, name)
-    for cursor, (word, name) in enumerate(
-        [
-            ("calm", ""),
-            ("trigger", "one"),
-            ("calm", ""),
-            ("update", "one"),
-            ("ticket", "three"),
-            ("trigger", "two"),
-            ("resolve", "one"),
-            ("update", "two"),
-            ("resolve", "three"),
-            ("resolve", "two"),
-            ("calm", ""),
-        ],
-        start=1,
-    )
-]
 TOLD = [
     ("i-one", "trigger", 1),
     ("i-one", "update", 1),
@@ -64,40 +43,6 @@ TOLD = [
     ("i-two", "update", 1),
     ("i-two", "resolve", 1),
 ]
-
-
-class Killed(BaseException):
-    """The process is gone."""
-
-
-class ListFeed:
-    """A feed in memory that ends the life of its reader when it is used up."""
-
-    def __init__(self, entries: list[FeedEntry], *, batch: int = 3) -> None:
-        self.entries, self.batch = entries, batch
-
-    async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """What comes after the cursor."""
-        found = [one for one in self.entries if one.cursor > after][: self.batch]
-        if not found:
-            raise Killed
-        return found
-
-
-async def live_once(store: StateStore, feed: ListFeed, **changes: Any) -> Engine:
-    """One life of an engine, ended without any farewell."""
-    engine = await Engine.open(CONFIG, store, feed, ScriptedJudgement, ("log",))
-    for name, value in changes.items():
-        setattr(engine, name, value)
-    try:
-        await engine.run()
-    except Killed:
-        return engine
-    raise AssertionError("the feed ends every life")
-
-
-def told(store: StateStore) -> list[tuple[str, str, int]]:
-    return [(page["incident"], page["event"], page["n"]) for page in reversed(store.pages(0.0))]
 
 
 async def test_entries_become_incidents_and_notices_in_order(tmp_path: Path) -> None:

@@ -12,18 +12,9 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
-from tests.cfa.on_call import messages, with_kinds
+from tests.cfa.engine.feeding import Told, fed
+from tests.cfa.on_call import messages
 from tests.cfa.world import ENDPOINTS, FAULTS, OPERATIONS, START, ZONES, World
-
-Told = tuple[float, str, str, str, str | None]
-
-
-def fed(entries: Iterable[FeedEntry], judgement: Evaluator | None = None) -> tuple[Evaluator, list[Told]]:
-    """The judgement after ``entries``, and what it told."""
-    judgement = judgement or Evaluator(CfaConfig())
-    paged = [incident for incident in judgement.incidents() if incident.state == "open" and incident.paged_at]
-    events = [event for entry in entries for event in judgement.step(entry)]
-    return judgement, [(e.at, e.incident.id, e.event, e.reason, kind) for e, kind in with_kinds(events, paged)]
 
 
 def outage(name: str = "power_off", seconds: float = 70, **words: str) -> list[FeedEntry]:

@@ -5,7 +5,6 @@ of the story stands here.
 """
 
 import zlib
-from pathlib import Path
 
 import msgspec
 import pytest
@@ -15,13 +14,13 @@ from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
 from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.detectors.rules.test_archive import told
-from tests.cfa.detectors.servers.test_finding import calls
+from tests.cfa.detectors.rules.notifications import told
+from tests.cfa.detectors.servers.customer_calls import calls
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.on_call import messages, older_message, with_kinds
 from tests.cfa.service_world import feed
 from tests.cfa.world import FAULTS, START, World
 
-SNAPSHOTS = Path(__file__).parents[2] / "scripts" / "snapshots"
 SECONDS = 130
 
 

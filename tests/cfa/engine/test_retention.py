@@ -25,7 +25,7 @@ from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.checks.story import Probe, Story
-from tests.cfa.engine.test_engine import Killed, ListFeed, live_once, told
+from tests.cfa.engine.scripted_runs import Killed, ListFeed, live_once, told
 from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
 
 

@@ -18,7 +18,7 @@ from cfa.feeds.merging import HOLD_SECONDS, REPLAY_TIMEOUT_SECONDS, FeedMerger, 
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.engine.test_engine import Killed
+from tests.cfa.engine.scripted_runs import Killed
 from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
 
 FEEDS = ("a", "b")

@@ -11,7 +11,7 @@ from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute
-from tests.cfa.engine.test_older_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.service_world import feed
 from tests.cfa.world import START
 

@@ -28,6 +28,7 @@ from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Evidence, Triage
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.series import FeedEntry
+from tests.cfa.incidents.quiet_evaluator import Quiet
 from tests.cfa.on_call import OnCall, older_message
 from tests.cfa.shell_world import EPOCH, incident
 from tests.cfa.world import START, World, path_errors, router_errors
@@ -296,15 +297,6 @@ def test_entries_and_actions_replayed_from_any_snapshot_give_the_same_events(see
     torn = judged([(dice.randrange(100, len(feed())), dice.randrange(3)) for _ in range(2)], seed)
     assert torn == calm
     assert {"opened", "closed"} <= {one.event for one in calm}
-
-
-class Quiet:
-    """A collector that has nothing."""
-
-    async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """Waits."""
-        await asyncio.sleep(3600)
-        return []
 
 
 async def test_an_action_is_durable_when_it_is_answered(tmp_path: Path) -> None:

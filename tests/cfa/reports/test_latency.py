@@ -12,8 +12,8 @@ from cfa.reports.files import render, write_report
 from cfa.reports.model import Report
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
-from tests.cfa.reports.test_service_report import WEEK, headline, report_of
-from tests.collector.ledger.test_sealing import World
+from tests.cfa.reports.service_reports import WEEK, headline, report_of
+from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_series
 
 SLOW = {"slow": {"shop": {"limit_ms": 500, "objective": 0.99}}}

@@ -16,7 +16,7 @@ import pytest
 from cfa import process as server
 from cfa.config import CfaConfig
 from cfa.incidents.incident import Episode
-from cfa.reports.build import ReportTerms, build_report
+from cfa.reports.build import build_report
 from cfa.reports.compute import compute_report
 from cfa.reports.files import ReportUnavailable, fetch_report, render, write_report
 from cfa.reports.model import AvailabilityFigure, Report, ReportedIncident
@@ -26,36 +26,15 @@ from cfa.services.ledgers import CombinedLedgers
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
+from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, UNREACHABLE, WEEK, row
 from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
 from tests.ports import free_port
-
-WEEK = Period.parse("2026-W46")
-TERMS = ReportTerms(region="local", objective=0.9999, tables={"orders": 0.99999}, sla="dynamodb")
-NOW = WEEK.end + 1000.0
-
-
-def row(number: int, counts: dict[Outcome, int], vantage: Vantage = Vantage.CANARY, **changes: Any) -> IntervalRow:
-    """One ledger row of the week's interval ``number``."""
-    recused, version = changes.pop("recused", False), changes.pop("version", 1)
-    known: dict[str, Any] = {
-        "host": "",
-        "zone": "az1",
-        "operation": OperationClass.WRITE,
-        "table": "canary",
-        "endpoint": "standard",
-    }
-    series = Series(vantage=vantage, **{**known, **changes})
-    return IntervalRow(series=series, start=WEEK.start + 300 * number, version=version, counts=counts, recused=recused)
 
 
 def figure(report: Report, vantage: str, view: Any, kind: str = "region", scope: str = "") -> AvailabilityFigure:
     (found,) = [one for one in report.pick(vantage=vantage, view=view, scope_kind=kind) if one.scope == scope]
     return found
-
-
-SUCCESS, FAULT, TIMEOUT, UNREACHABLE = Outcome.SUCCESS, Outcome.SERVER_FAULT, Outcome.TIMEOUT, Outcome.UNREACHABLE
 
 
 def test_a_dns_outage_is_available_by_the_letter_and_not_for_customers() -> None:

@@ -11,14 +11,13 @@ from cfa.reports.audience import Audience
 from cfa.reports.compute import compute_report
 from cfa.reports.files import render, write_report
 from cfa.reports.layout import build_headlines, build_sections
-from cfa.reports.model import AvailabilityFigure, Report
 from cfa.reports.period import Period
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
-from tests.collector.ledger.test_sealing import World
+from tests.cfa.reports.service_reports import WEEK, headline, report_of
+from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_series
 
-WEEK = Period.parse("2025-W48")
 DAY = 86400
 UP, DOWN = {Outcome.SUCCESS: 30}, {Outcome.UNREACHABLE: 30}
 
@@ -36,17 +35,6 @@ def check(service: str, day: int, counts: dict[Outcome, int], intervals: int = 2
     series = make_series(operation=OperationClass.CHECK, table=service, endpoint=f"{service}-health", partition=None)
     first = WEEK.start + day * DAY
     return [Reading(series=series, at=first + 300 * number, counts=counts) for number in range(intervals)]
-
-
-async def report_of(world: World, period: Period = WEEK, **settings: object) -> Report:
-    """As the alarm engine makes it when the week is over."""
-    config = CfaConfig.model_validate(settings)
-    return await compute_report(config, period, world.reader, (), WEEK.end + 1000.0)
-
-
-def headline(report: Report) -> AvailabilityFigure:
-    """The share of the first service's probes that succeeded."""
-    return report.figures[0]
 
 
 async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world: World) -> None:

@@ -36,7 +36,8 @@ from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from tests.cfa.mail_server import Mailbox, mail_server
-from tests.collector.ledger.test_sealing import World
+from tests.cfa.reports.weekly_support import started
+from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_series
 from tests.ports import free_port
 from tests.s3_server import s3_server
@@ -52,19 +53,6 @@ def utc(text: str) -> float:
 
 class SwitchedOff(Exception):
     """The virtual clock has reached the end of a run."""
-
-
-@contextlib.asynccontextmanager
-async def started(run: Any, config: Any, ports: Any = None) -> AsyncIterator[str]:
-    """A collector or an alarm engine; its URL."""
-    ready = asyncio.Event()
-    task = asyncio.create_task(run(config, ready, ports))
-    try:
-        await asyncio.wait_for(ready.wait(), 120)
-        yield f"http://{config.host}:{config.port}"
-    finally:
-        task.cancel()
-        await asyncio.gather(task, return_exceptions=True)
 
 
 @dataclass

@@ -1,8 +1,5 @@
 """One row a service: state, figures and order, from the real judgement in virtual time."""
 
-from dataclasses import replace
-from typing import Any
-
 import pytest
 
 from cfa.api.metrics import render_in_chunks
@@ -14,25 +11,10 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.metrics import service_metrics
 from fivenines.config import parse
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading
-from tests.cfa.service_world import feed, series
+from fivenines_core.wire.observation import OperationClass, Vantage
+from tests.cfa.service_world import feed
+from tests.cfa.services.board_support import board_of, count, rows
 from tests.cfa.world import START
-
-
-def board_of(judge: Evaluator, later: float = 0.0) -> ServiceBoard:
-    return ServiceBoard(judge, ServiceCatalogue(judge.config.services), judge.incidents(), judge.at + later)
-
-
-def rows(judge: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
-    board = board_of(judge, later)
-    return {board.names[number]: board.row(number) for number in board.order}
-
-
-def count(judge: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
-    one, at = replace(series("az1-canary-1", table, table, "az1"), **changes), START + second
-    readings = (Reading(series=one, at=int(at), counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}),)
-    judge.step(FeedEntry(cursor=1, received_at=at, host=one.host, zone="az1", vantage=one.vantage, readings=readings))
 
 
 @pytest.fixture

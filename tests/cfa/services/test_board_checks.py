@@ -11,32 +11,12 @@ from cfa.incidents.silence import Mute
 from cfa.services.blips import blips_view, is_blip
 from cfa.services.history import incident_spans
 from cfa.services.metrics import service_metrics
-from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.observation import Level, Vantage
-from tests.cfa.service_world import feed
-from tests.cfa.services.test_board import board_of, count, rows
+from tests.cfa.services.board_support import board_of, count, rows
+from tests.cfa.services.check_runs import evaluator_of, run, service
 from tests.cfa.world import START
 
 HOUR = range(int(START), int(START) + 3600, 300)
-
-
-def service(name: str, wait: float | None = None, interval: float = 1.0) -> MonitoredService:
-    checks = {name: MonitoredCheck(id=name, interval_seconds=interval, timeout_seconds=2.0)}
-    return MonitoredService(
-        name=name, objective=0.9999, checks=checks, page_after_seconds=wait, probes_per_second=6 / interval
-    )
-
-
-def evaluator_of(*services: MonitoredService) -> Evaluator:
-    return Evaluator(CfaConfig(inventory=Inventory({one.name: one for one in services})))
-
-
-def run(seconds: int, down: dict[str, range], *services: MonitoredService) -> Evaluator:
-    """Probe each service every second; it fails in the seconds that ``down`` gives."""
-    evaluator, checks = evaluator_of(*services), {one.name: (one.name,) for one in services}
-    for entry in feed(seconds, lambda second, name, *_: second in down.get(name, ()), checks):
-        evaluator.step(entry)
-    return evaluator
 
 
 async def test_a_pending_service_is_degraded_and_says_when_it_pages() -> None:

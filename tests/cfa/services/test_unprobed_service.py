@@ -7,8 +7,8 @@ from rich.console import Console
 from dashboards.console.overview import condition
 from dashboards.console.payloads.services import Service
 from fivenines.commands.overview import render_service_detail
-from tests.cfa.services.test_board import count, rows
-from tests.cfa.services.test_board_checks import run, service
+from tests.cfa.services.board_support import count, rows
+from tests.cfa.services.check_runs import run, service
 
 
 @pytest.mark.parametrize("others_report", [True, False])

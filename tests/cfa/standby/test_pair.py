@@ -14,7 +14,6 @@ from typing import Any
 
 import aiohttp
 import pytest
-from aiohttp import web
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -23,20 +22,12 @@ from cfa.standby.lease import Lease
 from cfa.state import replica_rows
 from cfa.state.database import Commit, Snapshot, StateStore
 from cfa.state.replica_rows import ReplicaPosition
-from collector.api.lease import Leases
-from collector.api.leases import LeaseApi
-from tests.cfa.delivery.test_outbox import put
+from tests.cfa.delivery.outbox_support import put
 from tests.cfa.shell_world import EPOCH, FakeCollector, Receiver, entry, eventually, serving
+from tests.cfa.standby.leases import leasing
 from tests.ports import free_port
 
 ROOT = Path(__file__).parents[3]
-
-
-def leasing(collector: FakeCollector) -> web.Application:
-    """A collector that also lends, and has been up for long."""
-    app = collector.application()
-    LeaseApi(Leases(time.monotonic() - 60)).add_routes(app.router)
-    return app
 
 
 async def test_two_that_ask_at_once_never_both_get_it() -> None:

@@ -14,8 +14,8 @@ from cfa.incidents.incident import IncidentEvent
 from cfa.state import file as state_file
 from cfa.state.database import RETENTION_SECONDS, Commit, StateStore
 from fivenines_core.io.troubles import TROUBLES
+from tests.cfa.process_support import config_for
 from tests.cfa.shell_world import FakeCollector, incident, running, serving
-from tests.cfa.test_process import config_for
 
 
 @pytest.fixture(autouse=True)

@@ -10,7 +10,7 @@ from cfa.reports.files import render
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
-from tests.cfa.reports.test_report import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, WEEK, row
+from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, WEEK, row
 
 
 def entry(

@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError
 from canary.dynamodb.signature import Signer
 from cluster.contract.store import Index, KeyAttribute, Table
 from fivenines.practice.commands.restore_writer import write_table
-from tests.cluster.api.test_documented_api import url  # noqa: F401 (a fixture)
+from tests.cluster.api.replicated_store import url  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.slow
 KEY = {"pk": {"S": "a"}}

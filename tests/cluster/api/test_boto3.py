@@ -7,10 +7,10 @@ from zlib import crc32
 
 import boto3
 import pytest
-from botocore.exceptions import ClientError
 
 from cluster.api.model.attributes import MAX_DEPTH
 from cluster.contract.store import ErrorKind, StoreError, Via
+from tests.cluster.api.client_errors import message, refusal
 from tests.cluster.api.front_world import create, serving
 
 
@@ -31,18 +31,6 @@ def client(world):
 
 def item(pk, sk="", **others):
     return {"pk": {"S": pk}, "sk": {"S": sk or "x"}, **others}
-
-
-def refusal(call, **parameters):
-    with pytest.raises(ClientError) as caught:
-        call(**parameters)
-    return caught.value.response
-
-
-def message(call, **parameters):
-    error = refusal(call, **parameters)["Error"]
-    assert error["Code"] == "ValidationException", error
-    return error["Message"]
 
 
 @pytest.mark.parametrize("endpoint", ["standard", "fips", "dualstack", "account"])

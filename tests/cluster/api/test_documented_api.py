@@ -1,6 +1,5 @@
 """boto3 against the replicated store: legacy parameters, limits and edge cases, as DynamoDB's API reference has them."""
 
-import dataclasses
 import uuid
 
 import boto3
@@ -8,11 +7,10 @@ import botocore.config
 import pytest
 from botocore.exceptions import ClientError
 
-from cluster.api.http import serve_router
-from cluster.config.topology import Address
-from tests.cluster.api.front_world import HOST, create, in_thread
-from tests.cluster.small_region import Region, small_config
-from tests.ports import free_port
+from tests.cluster.api.front_world import create
+from tests.cluster.api.replicated_store import url
+
+__all__ = ["url"]  # fixtures
 
 INVALID, FAILED = "ValidationException", "ConditionalCheckFailedException"
 ARN = "arn:aws:dynamodb:local:000000000001:table/things"
@@ -26,26 +24,6 @@ ITEM = {
     "a.b": 1,
     "a": {"b": 2},
 }
-
-
-@pytest.fixture(scope="module")
-def url(tmp_path_factory):
-    """Three zones in a thread, and the HTTP front of one router."""
-    folder = tmp_path_factory.mktemp("store")
-    region = Region(small_config(folder, certificates_dir=folder / "certificates", signatures="parse"))
-    http, https = Address(HOST, free_port(HOST)), Address(HOST, free_port(HOST))
-    router = dataclasses.replace(region.topology.zones[0].routers[0], http={"standard": http}, https=https)
-
-    async def run(ready):
-        try:
-            await region.start()
-            await serve_router(router, region.store(), region.config, region.topology, ready=ready)
-        finally:
-            for name in list(region.zones):
-                await region.stop(name)
-
-    with in_thread(run):
-        yield f"http://{http}"
 
 
 @pytest.fixture(scope="module")

@@ -10,10 +10,10 @@ from cluster.api.catalogue import OPERATIONS, TARGET_PREFIX, unknown_operation
 from cluster.api.model.throttles import throttle_error
 from cluster.contract.admission import Cause, Throttled
 from cluster.contract.store import ErrorKind, StoreError
+from tests.cluster.api.client_errors import message, refusal
 from tests.cluster.api.front_world import create, serving
-from tests.cluster.api.test_boto3 import message, refusal
-from tests.cluster.api.test_documented_api import url  # noqa: F401 (a fixture)
-from tests.cluster.indexes.test_boto3 import PLAIN, defined, index, paged
+from tests.cluster.api.replicated_store import url  # noqa: F401 (a fixture)
+from tests.cluster.indexes.definitions import PLAIN, defined, index, paged
 
 pytestmark = pytest.mark.slow
 ARN = "arn:aws:dynamodb:local:000000000001:table/notes"

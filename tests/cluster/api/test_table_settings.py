@@ -2,8 +2,8 @@
 
 import pytest
 
+from tests.cluster.api.client_errors import message, refusal
 from tests.cluster.api.front_world import create, serving
-from tests.cluster.api.test_boto3 import message, refusal
 
 NAME = {"TableName": "things"}
 KEYS = {

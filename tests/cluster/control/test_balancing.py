@@ -12,7 +12,7 @@ from cluster.contract.store import KeyAttribute, Partition, Table
 from cluster.control import balancing, healing
 from cluster.control.healing import Change, FleetNode, Forget, Move, Teach, Yield
 from cluster.replication.membership import Member, names
-from tests.cluster.control.test_healing import FLEET, SILENT, WELL, A, B, C, situation
+from tests.cluster.control.situations import FLEET, SILENT, WELL, A, B, C, situation
 
 NODES = sorted(FLEET)
 ON_OTHERS = st.tuples(

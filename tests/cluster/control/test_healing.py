@@ -1,6 +1,5 @@
 """What a leader decides about its group's members, one situation a test."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 
 import pytest
@@ -8,41 +7,14 @@ from pydantic import ValidationError
 
 from cluster.config import ClusterConfig
 from cluster.control import healing
-from cluster.control.healing import Change, FleetNode, Forget, GroupState, Patience, Situation, Teach, Yield
-from cluster.replication.health import Health, PeerHealth
-from cluster.replication.membership import Member, Members, chosen, differ_by_one, names
+from cluster.control.healing import Change, FleetNode, Forget, GroupState, Teach, Yield
+from cluster.replication.health import PeerHealth
+from cluster.replication.membership import Member, chosen, differ_by_one, names
+from tests.cluster.control.situations import SILENT, WELL, A, B, C, situation
 
-ZONES = ("az1", "az2", "az3")
-A, B, C = Member("az1-node-1", "az1"), Member("az2-node-1", "az2"), Member("az3-node-1", "az3")
 LOG = Member("az3-node-2", "az3", log_only=True)
-WELL = PeerHealth(0.1, lost=False, holds_items=True, lag=0)
 WELL_LOG = PeerHealth(0.1, lost=False, holds_items=False, lag=0)
-SILENT = PeerHealth(4.0, lost=False, holds_items=True, lag=50)
 LOST = PeerHealth(0.1, lost=True, holds_items=True, lag=50)
-FLEET = {f"{zone}-node-{n}": FleetNode(zone, alive=True, groups=n) for zone in ZONES for n in (1, 2, 3)}
-
-
-def situation(
-    members: Members,
-    peers: Mapping[str, PeerHealth],
-    *,
-    learners: Mapping[str, Member] | None = None,
-    change_open: bool = False,
-    fleet: Mapping[str, FleetNode] | None = None,
-    lacking: float = 0.0,
-) -> Situation:
-    """A leads."""
-    learners = learners or {}
-    health = Health(members, peers, {node: peers[node] for node in learners}, change_open)
-    return Situation(
-        leader=A.node,
-        zones=ZONES,
-        health=health,
-        learning=learners,
-        fleet=FLEET | dict(fleet or {}),
-        lacking_seconds=lacking,
-        patience=Patience(),
-    )
 
 
 def test_a_whole_group_is_left_alone() -> None:

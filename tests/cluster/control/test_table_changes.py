@@ -13,7 +13,7 @@ from cluster.contract.store import ConditionFailed, Index, InvalidWrite, KeyAttr
 from cluster.control import catalogue
 from cluster.node import counting, expiry
 from cluster.replica.group import HostedGroup
-from tests.cluster.control.test_table_creation import NEW, after
+from tests.cluster.control.creation_support import NEW, after
 from tests.cluster.small_region import key
 from tests.cluster.storage.storage_world import table
 

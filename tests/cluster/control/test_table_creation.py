@@ -6,14 +6,11 @@ import msgspec
 import pytest
 
 from cluster.api.model.errors import KINDS
-from cluster.config import ClusterConfig
 from cluster.contract.messages import MembersAre
 from cluster.contract.store import StoreError
 from cluster.control import catalogue
-from cluster.control.healing import FleetNode
+from tests.cluster.control.creation_support import NEW, after
 from tests.cluster.storage.storage_world import table
-
-NEW = msgspec.structs.replace(table(), partitions=())
 
 
 async def test_every_router_refuses_deletion_until_the_creation_has_answered(region, monkeypatch):
@@ -36,13 +33,6 @@ async def test_every_router_refuses_deletion_until_the_creation_has_answered(reg
             assert KINDS[refused.value.kind] == "ResourceInUseException"
         go_on.set()
     assert (await region.store("az3").delete_table("t")).status == "DELETING"
-
-
-def after(request, item, at):
-    """A table's item in the catalogue after a write."""
-    config = ClusterConfig()
-    fleet = {f"{zone}-node-1": FleetNode(zone, alive=True) for zone in config.zones}
-    return catalogue.evaluate(request, catalogue.catalogue_table(config), item, fleet=fleet, tables=list, at=at).new
 
 
 def test_a_creation_whose_router_died_ends_by_itself():

@@ -21,6 +21,7 @@ from cluster.config.topology import Address
 from cluster.storage.index_rows import IndexRows
 from fivenines.practice.commands.restore_writer import write_table
 from tests.cluster.api.front_world import HOST, in_thread
+from tests.cluster.indexes.definitions import PLAIN, defined, index, paged
 from tests.cluster.small_region import Region, small_config
 from tests.ports import free_port
 
@@ -40,26 +41,6 @@ ITEMS = [
 ]
 UNITS = {"ReadCapacityUnits": 3, "WriteCapacityUnits": 4}
 GAME = Key("game").eq("g0")
-
-
-def schema(hashes, ranges):
-    roles = (("HASH", hashes), ("RANGE", ranges))
-    return [{"AttributeName": name, "KeyType": role} for role, names in roles for name in names.split()]
-
-
-def defined(names):
-    return [{"AttributeName": name, "AttributeType": "N" if name == "score" else "S"} for name in names.split()]
-
-
-def index(name, hashes, ranges="", kind="ALL", **projection):
-    return {
-        "IndexName": name,
-        "KeySchema": schema(hashes, ranges),
-        "Projection": {"ProjectionType": kind, **projection},
-    }
-
-
-PLAIN = {"KeySchema": schema("pk", "sk"), "AttributeDefinitions": defined("pk sk"), "BillingMode": "PAY_PER_REQUEST"}
 INDEXED = PLAIN | {
     "AttributeDefinitions": defined("pk sk game score tag"),
     "GlobalSecondaryIndexes": [
@@ -121,14 +102,6 @@ def games(store):
 def scratch(store):
     """For tests that write."""
     return store.create_table(TableName="scratch", **INDEXED)
-
-
-def paged(call, **parameters):
-    page = call(**parameters)
-    if "LastEvaluatedKey" not in page:
-        return page["Items"]
-    assert page["ScannedCount"] == parameters.get("Limit", page["ScannedCount"])
-    return page["Items"] + paged(call, **parameters | {"ExclusiveStartKey": page["LastEvaluatedKey"]})
 
 
 def names(items):

@@ -6,7 +6,7 @@ import pytest
 
 from cluster.contract.messages import HostReplica
 from cluster.replication.roles import Kept
-from tests.cluster.scrub.test_running_region import NEVER, alike_and_sound, eventually, group_of, holders, nodes
+from tests.cluster.scrub.region_support import NEVER, alike_and_sound, eventually, group_of, holders, nodes
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from tests.cluster.api.front_world import create
-from tests.cluster.api.test_documented_api import url  # noqa: F401 (a fixture)
+from tests.cluster.api.replicated_store import url  # noqa: F401 (a fixture)
 
 ONE = {"N": "1"}
 EXISTS, ABSENT = "attribute_exists(pk)", "attribute_not_exists(pk)"

@@ -14,7 +14,7 @@ from collector.ledger import columns
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import database_path
 from tests.collector.history.history_samples import DAY
-from tests.collector.ledger.test_sealing import World, fill
+from tests.collector.ledger.sealing_world import World, fill
 
 
 @pytest.fixture(scope="module")

@@ -15,8 +15,8 @@ from collector.config import CollectorConfig
 from fivenines_core.wire.column_batch import decode_told
 from fivenines_core.wire.interval import interval_of
 from tests.collector.bulk.frames import counts, expected, names, open_store, totals
+from tests.collector.child_process import process
 from tests.collector.samples import Client
-from tests.collector.test_kill import process
 
 HOSTS = ("az1-a", "az2-b", "az3-c", "az1-d")
 SERIES = 2000

@@ -25,48 +25,10 @@ from collector.customers.csm import IgnoredError
 from collector.customers.csm_server import CsmServer
 from collector.customers.directory import OTHER, CustomerDirectory, CustomerIdentity, UnknownCustomerError
 from collector.ingest.downtime import DowntimeReporter, LastActivity
-from collector.ingest.submission import LastPoint
-from collector.ledger.writer import StorageUnavailableError
 from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import Reading, Unobserved
+from tests.collector.customers.outlet import Outlet
 from tests.collector.samples import running
 from tests.ports import free_port
-
-Delivered = tuple[str, str, tuple[Reading, ...], tuple[Unobserved, ...]]
-
-
-class Outlet:
-    """Takes what is delivered, unless it is broken."""
-
-    def __init__(self) -> None:
-        self.taken: list[Delivered] = []
-        self.is_broken = False
-
-    async def deliver(
-        self,
-        customer: str,
-        zone: str,
-        readings: tuple[Reading, ...],
-        unobserved: tuple[Unobserved, ...] = (),
-        points: tuple[LastPoint, ...] = (),
-    ) -> None:
-        """As the real one."""
-        if self.is_broken:
-            raise StorageUnavailableError("disk full")
-        self.taken.append((customer, zone, readings, unobserved))
-
-    async def note(self, points: tuple[LastPoint, ...]) -> None:
-        """As the real one; nobody asks for them."""
-
-    @property
-    def total(self) -> int:
-        """All that was counted."""
-        return sum(sum(reading.counts.values()) for _, _, readings, _ in self.taken for reading in readings)
-
-    @property
-    def unobserved(self) -> int:
-        """All that was told as not heard."""
-        return sum(missing.count for _, _, _, told in self.taken for missing in told)
 
 
 def server_of(outlet: Outlet, **changes: Any) -> CsmServer:

@@ -11,8 +11,8 @@ from prometheus_client import CollectorRegistry
 from collector.config.customers import CustomersConfig
 from collector.customers.context import ReceiverContext
 from collector.customers.metric_receivers import MetricReceivers
-from tests.collector.customers.test_csm_server import Outlet
-from tests.collector.customers.test_otlp import a_request
+from tests.collector.customers.otlp_samples import a_request
+from tests.collector.customers.outlet import Outlet
 
 
 @pytest.fixture

@@ -21,6 +21,7 @@ from collector.config import CollectorConfig
 from collector.config.customers import CustomersConfig
 from collector.customers import otlp, otlp_protobuf, payloads
 from collector.customers.payloads import JSON, PROTOBUF, RequestRejectedError
+from tests.collector.customers.otlp_samples import a_request
 from tests.collector.customers.programs import ledger_of
 from tests.collector.samples import Client, running
 
@@ -86,23 +87,6 @@ async def test_the_sdks_metrics_are_counted_once(
     latency = [sum(places) for places in zip(*(row.latency for row in rows if row.latency), strict=True)]
     assert latency == [3, 0, 0, 0, 0, 3, 0, 0, 3, 0, 0, 0, 0]  # over 0, 25 and 250 ms: the SDK's bounds
     assert 'collector_customers_points_total{protocol="otlp",result="other_service"}' in metrics
-
-
-def a_request(value: int, *, start: float, at: float, delta: bool = False, **resource: str) -> bytes:
-    """A counter of one point, in OTLP's JSON."""
-    words = {"table": "orders", "operation": "PutItem", "outcome": "success"}
-    point = {
-        "attributes": [{"key": key, "value": {"stringValue": word}} for key, word in words.items()],
-        "startTimeUnixNano": str(int(start * 1e9)),
-        "timeUnixNano": str(int(at * 1e9)),
-        "asInt": str(value),
-    }
-    counter = {"dataPoints": [point], "aggregationTemporality": 1 if delta else 2, "isMonotonic": True}
-    metric = {"name": "fivenines.customer.attempts", "sum": counter}
-    named = [{"key": key, "value": {"stringValue": word}} for key, word in resource.items()]
-    return json.dumps(
-        {"resourceMetrics": [{"resource": {"attributes": named}, "scopeMetrics": [{"metrics": [metric]}]}]}
-    ).encode()
 
 
 async def post(client: Client, body: bytes, kind: str = JSON, **headers: str) -> tuple[int, bytes]:

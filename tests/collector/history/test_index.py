@@ -21,7 +21,7 @@ from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history.history_samples import DAY, SERIES
-from tests.collector.ledger.test_sealing import World, fill
+from tests.collector.ledger.sealing_world import World, fill
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

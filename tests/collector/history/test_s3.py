@@ -13,7 +13,7 @@ from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
 from collector.history.store import open_store
 from tests.collector.history.history_samples import DAY, Written
-from tests.collector.history.test_history import expected, said
+from tests.collector.history.totals import expected, said
 from tests.s3_server import s3_server
 
 HOST = "127.77.9.2"

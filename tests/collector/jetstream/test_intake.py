@@ -13,7 +13,7 @@ from canary.reporting.transport import SendResult
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from collector.jetstream.intake import load_consumer_id
-from tests.canary.reporting.test_transport_contract import counted, holds
+from tests.canary.reporting.ledger_counts import counted, holds
 from tests.canary.reporting.transports import Nats, Way, way
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port

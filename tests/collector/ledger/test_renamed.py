@@ -11,7 +11,7 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history.history_samples import DAY
-from tests.collector.ledger.test_sealing import World
+from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_batch, make_series
 
 RENAMES = Renames({"shop": "market"})

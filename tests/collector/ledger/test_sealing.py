@@ -12,77 +12,22 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
-from prometheus_client import CollectorRegistry
 
-from collector.config import CollectorConfig, HistoryConfig
 from collector.history import bookkeeping, retention
 from collector.history.footers import FooterCache
-from collector.history.index import HistoryIndex
 from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
-from collector.history.retention import HistoryMaintainer, open_history
+from collector.history.retention import open_history
 from collector.history.store import open_store
-from collector.ingest.metrics import Metrics
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import database_path
 from collector.ledger.housekeeping import delete_expired
-from collector.ledger.ledger import Ledger
-from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
-from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history.history_samples import DAY, SERIES
-from tests.collector.samples import make_batch
-
-
-class World:
-    """A collector's ledger, writer, history and reader, without its network; time is an argument."""
-
-    def __init__(self, folder: Path, **history: Any) -> None:
-        self.config = CollectorConfig(data_dir=folder, history=HistoryConfig(**history))
-        self.ledger = Ledger(folder)
-        self.writer = LedgerWriter(self.ledger)
-        found = open_history(self.config, HistoryIndex(folder))
-        assert found is not None
-        self.history = found
-        self.reader = LedgerReader(folder, self.history)
-        self.metrics = Metrics(CollectorRegistry())
-        self.keeper = HistoryMaintainer(self.config, self.history, self.writer, self.metrics)
-        self.sequence = int(self.ledger.newest)
-
-    async def close(self) -> None:
-        """Stop as a collector does."""
-        await self.writer.close()
-        await self.keeper.close()
-        await asyncio.to_thread(self.reader.close)
-        self.ledger.close()
-
-    async def hear(self, readings: list[Reading]) -> None:
-        """One batch."""
-        self.sequence += 1
-        await self.writer.submit(make_batch(self.sequence, at=DAY, readings=tuple(readings)))
-
-    async def seal(self, at: float) -> None:
-        """All that is due, and the gaps."""
-        await self.writer.work(lambda ledger: ledger.seal(at=at, after_seconds=600, reopened=True, limit=1000))
-        await self.writer.work(lambda ledger: ledger.fill_gaps(since=0, at=at))
-
-    async def keep(self, at: float) -> None:
-        """All that the keeper finds to do."""
-        while await self.keeper.run_round(at):
-            pass
-
-    async def rows(self, **asked: Any) -> list[IntervalRow]:
-        """All intervals there are."""
-        known = {"vantage": None, "by": None, "version": None, **asked}
-        lists = self.reader.intervals(0, DAY + 900_000, **known)
-        return sorted((row for rows in [one async for one in lists] for row in rows), key=_order)
-
-
-def _order(row: IntervalRow) -> tuple[int, str, bool]:
-    return row.start, str(row.series), row.excluded
+from tests.collector.ledger.sealing_world import World, fill
 
 
 @pytest.fixture
@@ -101,22 +46,6 @@ def count(database: Path, query: str) -> int:
     with sqlite3.connect(database) as one:
         (number,) = one.execute(query).fetchone()
     return int(number)
-
-
-async def fill(world: World, hours: int) -> None:
-    dice = random.Random(1)
-    await world.hear(
-        [
-            Reading(
-                series=dice.choice(SERIES),
-                at=start + dice.randint(0, 299),
-                counts={Outcome.SUCCESS: 9, Outcome.SERVER_FAULT: 1},
-                latency=(0, fast := dice.randint(1, 9), 9 - fast, *(0,) * 10),
-            )
-            for start in range(DAY, DAY + hours * 3600, 300)
-            for _ in range(3)
-        ]
-    )
 
 
 @pytest.mark.slow

@@ -11,11 +11,11 @@ from collector.scrape.latency import to_ledger_buckets, unit_ms
 from fivenines.commands.check_counters import check_counters
 from fivenines.config.counters import Counters
 from fivenines_core.wire.latency_limit import buckets_within
-from tests.collector.api.test_access import Authority
+from tests.collector.api.tls_support import Authority
 from tests.collector.samples import running
-from tests.collector.scrape.test_replicas import serving
-from tests.collector.scrape.test_service_counters import watched
-from tests.collector.scrape.test_store_server import counted, eventually
+from tests.collector.scrape.counter_support import watched
+from tests.collector.scrape.fake_server import counted, eventually
+from tests.collector.scrape.replica_servers import serving
 
 PAGE = 'shop_requests_total{route="/cart",code="200"} 3\n'
 

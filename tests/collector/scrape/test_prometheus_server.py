@@ -11,7 +11,7 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.prometheus_query import query_url
 from collector.scrape.prometheus_server import PrometheusServer, PrometheusSurvey
 from fivenines_core.wire.latency_limit import buckets_within
-from tests.collector.scrape.test_service_server import TARGET, Ledger
+from tests.collector.scrape.service_ledger import TARGET, Ledger
 
 
 def series(samples: dict[float, Any], **labels: str) -> dict[str, Any]:

@@ -1,7 +1,5 @@
 """Replicas behind one address: each is counted once, or none is counted and the reason is reported."""
 
-import asyncio
-import contextlib
 import random
 from collections import Counter
 from itertools import cycle, islice
@@ -18,24 +16,9 @@ from fivenines.commands.check_counters import check_counters
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
 from tests.collector.samples import running
-from tests.collector.scrape.test_service_counters import sums, watched
-from tests.collector.scrape.test_service_server import TARGET
-from tests.ports import free_port
-
-START = "process_start_time_seconds"
-
-
-class Replica:
-    """A process whose pages show the given start-time lines in turn."""
-
-    def __init__(self, good, bad, *starts):
-        self.counts, self.starts, self.pages = Counter({200: good, 500: bad}), cycle(starts or [""]), 0
-
-    def page(self):
-        """Return the metrics page."""
-        self.pages += 1
-        lines = [f'shop_requests_total{{route="/cart",code="{code}"}} {n}' for code, n in self.counts.items() if n]
-        return "\n".join([next(self.starts), *lines, ""])
+from tests.collector.scrape.counter_support import sums, watched
+from tests.collector.scrape.replica_servers import START, Replica, application, haproxy, serving, until
+from tests.collector.scrape.service_ledger import TARGET
 
 
 class Balancer:
@@ -174,24 +157,6 @@ def test_the_cpu_time_gives_away_twins_with_equal_counts():
     assert balancer.problem == INDISTINCT
 
 
-@contextlib.asynccontextmanager
-async def serving(handler, tls=None):
-    """Yield the port of a server that passes every request to the handler."""
-    runner, port = web.ServerRunner(web.Server(handler), shutdown_timeout=0.1), free_port()
-    await runner.setup()
-    await web.TCPSite(runner, "127.0.0.1", port, ssl_context=tls).start()
-    try:
-        yield port
-    finally:
-        await runner.cleanup()
-
-
-async def until(condition, seconds=60):
-    async with asyncio.timeout(seconds):
-        while not condition():
-            await asyncio.sleep(0.02)
-
-
 @pytest.mark.slow
 async def test_twins_get_a_ticket_and_fail_the_preflight(config_of):
     twins = cycle([Replica(99_000, 1200), Replica(100_000, 900)])
@@ -211,32 +176,6 @@ async def test_twins_get_a_ticket_and_fail_the_preflight(config_of):
             assert await sums(client) == {}
     async with running(config_of()):  # the address is no longer configured
         await until(lambda: (*ticket[:2], True) in [(t.kind, t.component, t.is_over) for t in TROUBLES.reports()])
-
-
-def application(replica, status):
-    async def handle(request):
-        if request.path == "/metrics":
-            return web.Response(text=replica.page())
-        replica.counts[status] += 1
-        return web.Response(status=status)
-
-    return handle
-
-
-@contextlib.asynccontextmanager
-async def haproxy(folder, mode, *backends):
-    """Yield the port of a HAProxy that balances between the backends' ports."""
-    port = free_port()
-    lines = ["listen shop", f"mode {mode}", f"bind 127.0.0.1:{port}", "balance roundrobin"]
-    lines += [f"timeout {kind} 60s" for kind in ("connect", "client", "server")]
-    lines += [f"server s{backend} 127.0.0.1:{backend}" for backend in backends]
-    (folder / "haproxy.cfg").write_text("\n".join([*lines, ""]))
-    process = await asyncio.create_subprocess_exec("haproxy", "-db", "-f", folder / "haproxy.cfg")
-    try:
-        yield port
-    finally:
-        process.kill()
-        await process.wait()
 
 
 @pytest.mark.peer("haproxy")

@@ -6,7 +6,6 @@ import json
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 from aiohttp import web
@@ -15,9 +14,9 @@ from prometheus_client.openmetrics.exposition import generate_latest as openmetr
 
 from collector.config import CollectorConfig
 from collector.scrape import scraper
-from fivenines.config import parse
-from tests.collector.samples import Client, running
-from tests.collector.scrape.test_store_server import FakeServer, counted, eventually, told_of
+from tests.collector.samples import running
+from tests.collector.scrape.counter_support import sums, watched
+from tests.collector.scrape.fake_server import FakeServer, counted, eventually, told_of
 from tests.dashboards.peers import prometheus
 
 
@@ -43,24 +42,6 @@ class Shop(FakeServer):
         if "gzip" in request.headers.get("Accept-Encoding", ""):
             body, headers = gzip.compress(body), {"Content-Encoding": "gzip"}
         return web.Response(body=body, headers=headers, status=self.status)
-
-
-def watched(config_of: Callable[..., CollectorConfig], **counters: Any) -> CollectorConfig:
-    """The collector's part of a configuration that counts a shop."""
-    meaning = {"total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | counters
-    shop = {"checks": ["https://shop.example/health"], "counters": meaning}
-    its = parse(json.dumps({"services": {"shop": shop}}), "mine.yaml").collector.service_counters
-    return config_of(service_counters=its, scrape_interval_seconds=0.05, scrape_timeout_seconds=2.0)
-
-
-async def sums(client: Client) -> dict[str, dict[str, int]]:
-    """The ledger's, by table."""
-    found: dict[str, dict[str, int]] = {}
-    for row in await client.rows(vantage="server"):
-        for outcome, count in row.counts.items():
-            part = found.setdefault(row.series.table, {})
-            part[outcome.value] = part.get(outcome.value, 0) + count
-    return found
 
 
 @pytest.mark.parametrize("form", [generate_latest, openmetrics])

@@ -1,41 +1,10 @@
 """What a service's own counters say of its parts: page after page, as its servers report it."""
 
-from typing import Any
-
 import pytest
 
-from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.scrape.parts import PARTS_MAX, ServiceComponents
-from collector.scrape.server import ScrapeResult
-from collector.scrape.service_server import ServiceServer
+from collector.scrape.parts import PARTS_MAX
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
-
-TARGET = ScrapeTarget(name="shop/10.0.1.5:9090", zone="az1", role="server", url="http://10.0.1.5:9090/metrics")
-Counts = dict[str, dict[str, int]]
-
-
-class Ledger:
-    """Reads one answer after the other, two seconds apart, and adds up what each brought."""
-
-    def __init__(self, **changes: Any) -> None:
-        meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
-        self.counters = ServiceCounters.model_validate(meaning)
-        self.parts = ServiceComponents(self.counters)
-        self.server = ServiceServer(self.counters, TARGET, self.parts)
-        self.at = 1000.0
-        self.counts: Counts = {}
-
-    def read(self, text: str, *, is_written: bool = True) -> ScrapeResult:
-        """What the next answer says; it is added up once it is written."""
-        self.at += 2
-        said = self.server.read(text, self.at)
-        if is_written:
-            said.commit()
-            for reading in said.readings:
-                part = self.counts.setdefault(reading.series.table, {})
-                for outcome, count in reading.counts.items():
-                    part[outcome.value] = part.get(outcome.value, 0) + count
-        return said
+from tests.collector.scrape.service_ledger import Ledger
 
 
 def page(counts: dict[tuple[str, int], float], started: float | None = 900.0) -> str:

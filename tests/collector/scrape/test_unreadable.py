@@ -9,8 +9,8 @@ from collector.scrape.unreadable import UNREADABLE_SECONDS, UnreadableServices
 from fivenines_core.io.troubles import TROUBLES, TroubleBoard
 from fivenines_core.wire.troubles import TroubleKind
 from tests.collector.samples import running
-from tests.collector.scrape.test_replicas import Replica, serving, until
-from tests.collector.scrape.test_service_counters import watched
+from tests.collector.scrape.counter_support import watched
+from tests.collector.scrape.replica_servers import Replica, serving, until
 
 NO_SERIES = '{"status": "success", "data": {"resultType": "matrix", "result": []}}'
 

@@ -11,7 +11,7 @@ from typing import Any
 from dashboards.config import ConsoleConfig
 from dashboards.console.app import run
 from tests.cfa.shell_world import running
-from tests.fivenines.test_security import alarm_engine, ask
+from tests.fivenines.engine_requests import alarm_engine, ask
 from tests.ports import free_port
 
 SILENCE = {"by": "ops", "scope": {"zone": "az1"}, "duration": "1h"}

@@ -23,11 +23,11 @@ from fivenines_core.wire.series import TargetState
 from fivenines_core.wire.troubles import Trouble, TroubleKind
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.detectors.fleet.test_cut_off import Centre
+from tests.cfa.detectors.fleet.centre import Centre
 from tests.cfa.detectors.jobs.story import HOUR, NIGHTLY, JobStory
 from tests.cfa.messages.scenarios import notifications
 from tests.cfa.world import START, ZONES
-from tests.dashboards.console.test_pages import pages, text_of
+from tests.dashboards.console.page_support import pages, text_of
 from tests.dashboards.engine_answers import answers_of
 from tests.dashboards.real_engine import printed, readers_of
 

@@ -7,12 +7,13 @@ import pytest
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
 from fivenines_core.wire.observation import Outcome
-from tests.canary.running.test_process import collector_server, config, dns_server, free_ports, store_server
-from tests.canary.running.test_process import running as canary
+from tests.canary.running.fake_stack import free_ports
+from tests.canary.running.fake_stack import running as canary
 from tests.canary.web_server import redirect, server, short
+from tests.canary.world import collector_server, config, dns_server, store_server
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
-from tests.dashboards.console.test_pages import missing, pages
+from tests.dashboards.console.page_support import missing, pages
 from tests.dashboards.engine_answers import answers_of
 
 

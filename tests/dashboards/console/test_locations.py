@@ -11,7 +11,7 @@ from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from tests.cfa.detectors.checks.story import Story
 from tests.dashboards import sample_locations, sample_services, samples
-from tests.dashboards.console.test_pages import missing, pages, text_of
+from tests.dashboards.console.page_support import missing, pages, text_of
 from tests.dashboards.engine_answers import answers_of
 from tests.dashboards.sample_locations import healthy, troubled
 

@@ -1,9 +1,7 @@
 """What the console's pages say about the real evaluator's services and incidents."""
 
-import html
 import re
 
-import aiohttp
 import pytest
 from msgspec import convert
 
@@ -19,7 +17,7 @@ from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.messages.scenarios import notifications
 from tests.dashboards import samples
-from tests.dashboards.conftest import console
+from tests.dashboards.console.page_support import missing, pages, text_of
 from tests.dashboards.engine_answers import answers_of
 
 HOSTILE = '<img src=x onerror="alert(1)"></pre>'
@@ -31,22 +29,6 @@ PRIVATE_WORDS = re.compile(r"\b(well|hurt|told|witness\w*|nats|believed|seldom|a
 def wait_for_graphs(monkeypatch):
     """On a busy machine, a page would be sent before its graphs have loaded."""
     monkeypatch.setattr("dashboards.console.histories.WAIT_SECONDS", 60.0)
-
-
-async def pages(answers: dict, *paths: str, **settings) -> list[str]:
-    """Return the HTML of each path at its first request."""
-    async with console(answers, **settings) as running, aiohttp.ClientSession(raise_for_status=True) as session:
-        return [await (await session.get(running.url + path)).text() for path in paths]
-
-
-def text_of(page: str) -> str:
-    """Return the text that a page shows before "Evidence" is expanded."""
-    shown = page.partition("<main>")[2].partition("</main>")[0].partition('id="evidence"')[0]
-    return " ".join(html.unescape(re.sub(r"<[^>]*>?", " ", shown)).split())
-
-
-def missing(page: str, *facts: str) -> list[str]:
-    return [fact for fact in facts if fact not in text_of(page)]
 
 
 async def test_few_services_are_shown_in_detail_with_graphs_that_fit() -> None:

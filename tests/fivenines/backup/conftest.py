@@ -15,7 +15,7 @@ from fivenines.embedded.resolved import save
 from fivenines.embedded.wiring import resolve_monitoring
 from tests.collector.bulk.frames import NOW, counts, names, open_store
 from tests.collector.history.history_samples import DAY
-from tests.collector.ledger.test_sealing import World, fill
+from tests.collector.ledger.sealing_world import World, fill
 
 CONFIG = "include: services.d/*.yaml\ncollector: {history: {url: .fivenines/collector/history}}\ncfa: {read_token_file: tokens/read}\n"
 

@@ -22,7 +22,7 @@ from fivenines.commands.backtest_policy import apply_policy
 from fivenines.commands.backtest_sources import HttpSource, merge_entries
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
-from tests.cfa.test_backtest import OUTAGE, SECONDS, refused
+from tests.cfa.backtest_samples import OUTAGE, SECONDS, refused
 from tests.cfa.world import START, World
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port

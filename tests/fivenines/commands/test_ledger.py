@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 from fivenines.cli import app
 from fivenines.clients.ledger import LedgerClient
 from tests.collector.history.history_samples import DAY
-from tests.collector.ledger.test_sealing import World, fill
+from tests.collector.ledger.sealing_world import World, fill
 from tests.ports import free_port
 
 

@@ -2,7 +2,7 @@
 
 from fivenines.commands.views import incident_table, incident_text
 from tests.cfa.detectors.checks.story import Story, down
-from tests.dashboards.console.test_pages import pages
+from tests.dashboards.console.page_support import pages
 from tests.dashboards.engine_answers import answers_of
 
 

@@ -12,10 +12,10 @@ from typer.testing import CliRunner
 from fivenines.cli import app
 from fivenines.commands import progress
 from fivenines.commands.command_table import COMMANDS
-from tests.cfa.api.test_service_routes import engine
+from tests.cfa.api.running_engine import engine
+from tests.cfa.process_support import config_for, get
 from tests.cfa.service_world import feed
 from tests.cfa.shell_world import FakeCollector, eventually, serving
-from tests.cfa.test_process import config_for, get
 
 
 @pytest.mark.slow

@@ -8,13 +8,7 @@ from hypothesis import strategies as st
 
 from fivenines.config import Config, ConfigError, load, parse
 from fivenines.config.durations import parse_duration
-
-
-def problem(text: str) -> str:
-    """The error that ``text`` gives."""
-    with pytest.raises(ConfigError) as caught:
-        parse(text, "my.yaml")
-    return str(caught.value)
+from tests.fivenines.config.errors import problem
 
 
 def test_an_empty_file_means_the_defaults() -> None:

@@ -14,7 +14,7 @@ from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.practice.drills import scenario
 from fivenines.practice.drills.power_off import RandomPowerOffs
 from fivenines_core.io.quantities import parse_duration
-from tests.fivenines.config.test_loading import problem
+from tests.fivenines.config.errors import problem
 
 CLEAN = "cfa:\n  region: Zürich\n  zones: [süd, nord]\n  port: 9999\n"
 SAVED = [

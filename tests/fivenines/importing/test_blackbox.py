@@ -5,6 +5,7 @@ import re
 import pytest
 
 from fivenines.importing.patterns import from_go
+from tests.fivenines.importing.blackbox_jobs import PASS_TARGET, job
 from tests.fivenines.importing.importer import imported, reasons, services, statuses, written
 
 MODULES = """
@@ -16,16 +17,6 @@ MODULES = """
         prober: tcp
         tcp: {query_response: [{send: !!binary AAAACATSFi8=}, {expect_bytes: S}, {starttls: true}]}
     """
-PASS_TARGET = [
-    {"source_labels": ["__address__"], "target_label": "__param_target"},
-    {"source_labels": ["__param_target"], "target_label": "instance"},
-    {"target_label": "__address__", "replacement": "127.0.0.1:9115"},
-]
-
-
-def job(module, *targets, **keys):
-    static = {"static_configs": [{"targets": list(targets)}]} if targets else {}
-    return {"job_name": module, "metrics_path": "/probe", "params": {"module": [module]}, "relabel_configs": PASS_TARGET} | static | keys  # fmt: skip
 
 
 def with_jobs(*jobs, files=None, **keys):

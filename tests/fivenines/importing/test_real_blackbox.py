@@ -12,8 +12,8 @@ from fivenines.commands.probe_once import run_checks
 from fivenines.config import load
 from tests.canary.world import HOST, certificate, dns_server
 from tests.dashboards.peers import program
+from tests.fivenines.importing.blackbox_jobs import job
 from tests.fivenines.importing.importer import imported
-from tests.fivenines.importing.test_blackbox import job
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.peer, pytest.mark.slow]

@@ -15,7 +15,7 @@ from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.webhook import WebhookDestination
 from cfa.delivery.heartbeat import HeartbeatSender as Sender
 from fivenines_core.io.http_client import proxy_of
-from tests.cfa.delivery.destinations.test_payloads_and_secrets import CONTEXT, notification, written
+from tests.cfa.delivery.destinations.samples import CONTEXT, notification, written
 from tests.cfa.mail_server import certificate
 from tests.cfa.shell_world import EPOCH, serving
 

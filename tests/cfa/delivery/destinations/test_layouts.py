@@ -29,7 +29,7 @@ from tests.cfa.delivery.destinations.pages import (
     outage,
     reword,
 )
-from tests.cfa.messages.test_golden import CHANNELS
+from tests.cfa.messages.channels import CHANNELS
 from tests.cfa.shell_world import Receiver, serving
 from tests.dashboards.browser import browser
 

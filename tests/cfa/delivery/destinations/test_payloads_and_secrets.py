@@ -21,29 +21,13 @@ from cfa.delivery.destinations.pagerduty import PagerDutyDestination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack import SlackDestination
 from cfa.delivery.destinations.webhook import SIGNATURE, WebhookDestination
-from cfa.incidents.incident import Incident
-from cfa.incidents.notification import Notification, PagerEvent
-from cfa.messages.labels import alert_labels
-from cfa.messages.message import MessageContext
+from cfa.incidents.notification import PagerEvent
 from tests.cfa.delivery.destinations.pages import reword
+from tests.cfa.delivery.destinations.samples import CONSOLE, CONTEXT, notification, written
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
-CONSOLE = "http://console.test:8080"
-CONTEXT = MessageContext(CONSOLE)
 OVER = incident(state="closed", closed_at=EPOCH + 60, closed_reason="recovered")
-
-
-def notification(word: Any = "trigger", n: int = 1, one: Incident | None = None) -> Notification:
-    about = one or incident()
-    labels = alert_labels(incident(), "local")
-    return Notification(incident=about, notify=word, n=n, destination="x", at=EPOCH, reason="evidence", labels=labels)
-
-
-def written(folder: Path, text: str, name: str = "secret") -> Path:
-    path = folder / name
-    path.write_text(f"{text}\n")
-    return path
 
 
 async def test_pagerduty_has_one_incident_from_trigger_to_resolve(

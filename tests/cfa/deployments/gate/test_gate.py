@@ -16,8 +16,8 @@ from cfa.engine.evaluator import Evaluator
 from fivenines.config import parse
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
-from tests.cfa.api.test_service_routes import engine
-from tests.cfa.test_process import config_for, get
+from tests.cfa.api.running_engine import engine
+from tests.cfa.process_support import config_for, get
 from tests.ports import free_port
 
 DEPLOYED = 1_800_000_000

@@ -12,8 +12,8 @@ from cfa.bulk.source import Entry
 from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
 from cfa.incidents.incident import BlastRadius, Incident, IncidentEvidence
 from cfa.state.database import Commit, StateStore
-from tests.cfa.bulk.test_operator_actions import lines, told
-from tests.cfa.bulk.test_runner import TABLES, Collector, dying, live, outcome, story
+from tests.cfa.bulk.notifications import lines, told
+from tests.cfa.bulk.runner_support import TABLES, Collector, dying, live, outcome, story
 from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
 
 OUTAGE = Incident(
@@ -30,7 +30,7 @@ OUTAGE = Incident(
     evidence=IncidentEvidence(share=1.0, share_low=0.9, share_high=1.0),
     blast_radius=BlastRadius(share_of_region=0.6),
 )
-"""A table fails from 30 s to 90 s (:func:`tests.cfa.bulk.test_runner.story`); all its requests do."""
+"""A table fails from 30 s to 90 s (:func:`tests.cfa.bulk.runner_support.story`); all its requests do."""
 TABLE = replace(OUTAGE, id="i-table", scope={"table": "orders-7"}, first_failure_at=BEGIN + 50.0)
 
 

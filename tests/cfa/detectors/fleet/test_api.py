@@ -10,8 +10,8 @@ from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.canary_report import CanaryReport, UnusableCheck
 from fivenines_core.wire.series import Health
-from tests.cfa.api.test_service_routes import collector, engine
-from tests.cfa.test_process import config_for
+from tests.cfa.api.running_engine import collector, engine
+from tests.cfa.process_support import config_for
 from tests.collector import samples
 
 UNUSABLE = UnusableCheck(check="carts", reason="secret_missing", detail="KEY is not set")

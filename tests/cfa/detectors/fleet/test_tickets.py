@@ -10,7 +10,7 @@ from cfa.engine.evaluator import Evaluator
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.canary_report import UnusableCheck
 from tests.cfa.detectors.fleet.story import FleetStory, Host
-from tests.cfa.engine.test_older_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.on_call import older_message
 from tests.cfa.world import START, ZONES, World, power_off
 

@@ -30,7 +30,7 @@ from fivenines.config import parse
 from fivenines_core.io.listener import listening
 from tests.cfa.detectors.jobs.story import DAY, FIRST, HOUR, SECOND, TOKEN
 from tests.cfa.shell_world import FakeCollector, eventually, serving
-from tests.cfa.standby.test_pair import leasing
+from tests.cfa.standby.leases import leasing
 from tests.cfa.world import START
 from tests.dashboards.peers import program
 from tests.ports import free_port

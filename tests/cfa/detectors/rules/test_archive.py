@@ -8,27 +8,10 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.open_incidents import OpenIncidents
 from cfa.messages.labels import alert_labels
 from collector.scrape.exposition import read
-from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import FeedEntry, TargetState
+from tests.cfa.detectors.rules.notifications import told
 from tests.cfa.on_call import with_kinds
 
 NOW = 1_764_000_000.0
-
-
-def told(at, **nodes):
-    """What the collector tells of nodes (``az1_1``: az1-node-1): age of the oldest unarchived entry, or (age, budget spent)."""
-    targets = []
-    for name, said in nodes.items():
-        zone, number = name.split("_")
-        age, spent = said if isinstance(said, tuple) else (said, 0.01)
-        targets.append(
-            TargetState(
-                target=f"{zone}-node-{number}", zone=zone, role="node", up=True, at=at, gauges={AGE: age, BUDGET: spent}
-            )
-        )
-    return FeedEntry(
-        cursor=1, received_at=at, host="collector", zone="", vantage=Vantage.SERVER, targets=tuple(targets)
-    )
 
 
 class Story:

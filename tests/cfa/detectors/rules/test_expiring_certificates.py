@@ -1,7 +1,6 @@
 """A certificate that ends soon is a ticket: whoever it belongs to has time, and its service has answered everybody."""
 
 from collections.abc import Iterable
-from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -10,33 +9,12 @@ from cfa.config import CfaConfig
 from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, CertificateExpiryDetector, CertificateWarning
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
-from fivenines_core.wire.observation import Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.detectors.checks.story import Story
+from tests.cfa.detectors.rules.certificate_samples import answered
 from tests.cfa.on_call import messages
-from tests.cfa.service_world import failure, series
-from tests.cfa.world import START
 
 ENDS = "ends at 2027-01-09 12:00 UTC"
-
-
-def answered(second: int, *, ends: str | None, check: str = "shop-tls", service: str = "shop") -> FeedEntry:
-    """One success of a check; ``ends``: what it warns of."""
-    one = series("az1-canary-1", service, check, "az1")
-    warning = replace(
-        failure(START + second, one), outcome=Outcome.SUCCESS, reason="certificate_expires_soon", detail=ends
-    )
-    reading = Reading(
-        series=one, at=int(START) + second, counts={Outcome.SUCCESS: 1}, failures=() if ends is None else (warning,)
-    )
-    return FeedEntry(
-        cursor=second + 1,
-        received_at=START + second + 0.5,
-        host=one.host,
-        zone="az1",
-        vantage=Vantage.CANARY,
-        readings=(reading,),
-    )
 
 
 def renewed(judgement: Evaluator, second: int, **which: str) -> list[IncidentEvent]:

@@ -6,7 +6,7 @@ from cfa.config import CfaConfig
 from cfa.engine import snapshots
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
-from tests.cfa.detectors.rules.test_expiring_certificates import answered
+from tests.cfa.detectors.rules.certificate_samples import answered
 
 
 def probed(judgement: Evaluator, seconds: range, *, stale: bool) -> list[IncidentEvent]:

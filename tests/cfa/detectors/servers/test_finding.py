@@ -8,8 +8,9 @@ from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent, ServerAssessment
 from cfa.statistics.attempts import FailedAttempt
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Phase, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, Series
+from fivenines_core.wire.observation import Level, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, RequestFate
+from tests.cfa.detectors.servers.customer_calls import calls
 from tests.cfa.on_call import messages, with_kinds
 from tests.cfa.world import FAULTS, START, Answer, World
 
@@ -146,16 +147,6 @@ def test_a_collector_that_is_away_is_the_same_ticket_whoever_notices(ticks: bool
 def test_nobody_is_missed_who_was_never_heard() -> None:
     """Before the first canary there is no silence."""
     assert Evaluator(CfaConfig()).tick(T) == []
-
-
-def calls(at: float, host: str, *, good: int, bad: int, level: Level = Level.CALL, table: str = "orders") -> FeedEntry:
-    """What a customer's program counted."""
-    series = Series(
-        vantage=Vantage.CUSTOMER, host=host, zone="az1", operation=OperationClass.WRITE, table=table,
-        endpoint="standard", connection=Connection.POOLED, level=level,
-    )  # fmt: skip
-    reading = Reading(series=series, at=int(at), counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad})
-    return FeedEntry(cursor=1, received_at=at, host=host, zone="az1", vantage=Vantage.CUSTOMER, readings=(reading,))
 
 
 def with_customers(hosts: tuple[str, ...], *, good: int, bad: int, retried: bool = False) -> list[IncidentEvent]:

@@ -7,7 +7,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.model.inventory import Inventory
-from tests.cfa.engine.test_evaluator import fed
+from tests.cfa.engine.feeding import fed
 from tests.cfa.world import ENDPOINTS, REFUSED, START, ZONES, World
 
 

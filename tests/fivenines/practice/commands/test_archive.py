@@ -11,7 +11,7 @@ from cluster.archive.directory import DirectoryStore
 from fivenines.cli import app
 from fivenines.practice.commands.restore_writer import parse_restore_time, split_batches
 from tests.cluster.api.front_world import ACCESS_KEY_ID, SECRET, serving
-from tests.cluster.archive.test_restore import archived_table
+from tests.cluster.archive.archived_tables import archived_table
 
 
 @pytest.fixture

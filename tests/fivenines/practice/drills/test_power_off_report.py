@@ -8,7 +8,7 @@ from fivenines.practice.drills.report import DrillRow, format_table, format_verd
 from fivenines.practice.drills.scenario import ScenarioError
 from fivenines.practice.drills.start import builtin_names, load_builtin
 from fivenines.practice.drills.verdict import could_not_run, evaluate_drill
-from tests.fivenines.practice.drills.test_power_off_plan import found, paged, shaken
+from tests.fivenines.practice.drills.power_off_samples import found, paged, shaken
 
 
 def test_a_power_off_drill_tells_what_it_has_counted() -> None:

@@ -1,0 +1,128 @@
+"""A fake collector, and helpers that run and interrupt the bulk runner."""
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from cfa.bulk.runner import CounterPipeline
+from cfa.bulk.source import Entry
+from cfa.delivery.commit import Committer
+from cfa.delivery.planning import Planner
+from cfa.delivery.routes import Routes
+from cfa.detectors.counters.views import table_view
+from cfa.feeds.port import FeedGap
+from cfa.state.database import StateStore
+from cfa.statistics.objective import Objective
+from fivenines_core.wire.column_batch import Frame, Increments
+from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+
+TABLES = 60
+ROUTES = Routes.everywhere(("log", "webhook"))
+
+
+class Died(BaseException):
+    """Stands for kill -9: nobody catches it."""
+
+
+class Collector:
+    """Keeps all entries; a reader gets a few at a time, then nothing for ever."""
+
+    def __init__(self, entries: list[Entry], feeding: Feeding) -> None:
+        self.entries, self.feeding = entries, feeding
+        self.ended = asyncio.Event()
+        self.oldest = 1
+
+    async def read(self, after: int, wait_seconds: float) -> list[Entry]:
+        """As the HTTP source."""
+        if after < self.oldest - 1:
+            raise FeedGap(self.oldest)
+        found = [entry for entry in self.entries if entry[0].cursor > after][:3]
+        if not found:
+            self.ended.set()
+            await asyncio.Event().wait()
+        return found
+
+    async def series(self, first: int) -> Frame | None:
+        """Ten names at a time."""
+        return self.feeding.names(first, 10)
+
+
+def committer_of(store: StateStore) -> Committer:
+    """A new process's committer, which notifies the log and a webhook."""
+    return Committer(store, Planner(ROUTES, "local"), clock=lambda: BEGIN + 80.0)
+
+
+def story(*vantages: str, ahead: int = 0) -> tuple[list[Entry], Feeding]:
+    """A table fails for a minute, all of it recovers; two entries a tick. Customers count it, or those named.
+
+    ``ahead``: for so many entries all clocks are an hour ahead.
+    """
+    feeding, dice, entries = Feeding(), np.random.default_rng(2), []
+    for vantage in vantages or ("customer",):
+        feeding.register([f"orders-{n}" for n in range(TABLES)], vantage)
+    numbers = np.arange(2 * TABLES * max(1, len(vantages)), dtype=np.uint32)
+    for n in range(34):
+        at = BEGIN + 5 * n + 1.0 + 3600 * (n < ahead)
+        fails = np.where((numbers // 2 % TABLES == 7) & (6 <= n < 18), 1.0, 0.0)
+        bad = dice.binomial(40, fails).astype(np.uint32)
+        entries.append(
+            feeding.dense_entry(at, [Increments("success", numbers, 40 - bad), Increments("timeout", numbers, bad)])
+        )
+    return entries, feeding
+
+
+async def live(
+    folder: Path, collector: Collector, break_it: Callable[[CounterPipeline], None] = lambda _: None
+) -> CounterPipeline:
+    """One life of the lane, to the end of the feed or to its death."""
+    with StateStore(folder / "cfa.sqlite") as store:
+        judged = ("local", Objective(0.9999, {}), 1.0, None)
+        lane = await CounterPipeline.open(folder / "tables", store, collector, judged, committer_of(store))
+        break_it(lane)
+        collector.ended.clear()
+        running, ended = asyncio.ensure_future(lane.run()), asyncio.ensure_future(collector.ended.wait())
+        await asyncio.wait({running, ended}, return_when=asyncio.FIRST_COMPLETED)
+        ended.cancel()
+        running.cancel()
+        with contextlib.suppress(asyncio.CancelledError, Died):
+            await running
+        return lane
+
+
+def dying(left: int) -> Callable[[CounterPipeline], None]:
+    """Breaks a lane: it dies so many steps later, before or after a commit, a checkpoint or a tick."""
+
+    def dies(work: Callable[..., Any]) -> Callable[..., Any]:
+        def counted(*args: Any, **more: Any) -> Any:
+            step()
+            found = work(*args, **more)
+            step()
+            return found
+
+        return counted
+
+    def step() -> None:
+        nonlocal left
+        left -= 1
+        if left == 0:
+            raise Died
+
+    def break_it(lane: CounterPipeline) -> None:
+        lane._checkpoints.write = dies(lane._checkpoints.write)  # type: ignore[method-assign]
+        lane._store.apply = dies(lane._store.apply)  # type: ignore[method-assign]
+        lane.counter_set.tick = dies(lane.counter_set.tick)  # type: ignore[method-assign]
+
+    return break_it
+
+
+def outcome(folder: Path, lane: CounterPipeline) -> dict[str, Any]:
+    """What people were told, what is in the store, and what the tables show."""
+    with StateStore(folder / "cfa.sqlite") as store:
+        told = [(p["incident"], p["event"], p["n"], p["destination"]) for p in store.pages(0.0)]
+        incidents = [one.to_json() for one in store.incidents()]
+    views = [table_view(lane.counter_set, subject) for subject in range(TABLES)]
+    return {"told": sorted(told), "incidents": incidents, "views": views, "cursor": lane.counter_set.cursor}

@@ -1,0 +1,21 @@
+"""Summaries of notifications, for assertions."""
+
+from cfa.detectors.rules.archive import AGE, BUDGET
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry, TargetState
+
+
+def told(at, **nodes):
+    """What the collector tells of nodes (``az1_1``: az1-node-1): age of the oldest unarchived entry, or (age, budget spent)."""
+    targets = []
+    for name, said in nodes.items():
+        zone, number = name.split("_")
+        age, spent = said if isinstance(said, tuple) else (said, 0.01)
+        targets.append(
+            TargetState(
+                target=f"{zone}-node-{number}", zone=zone, role="node", up=True, at=at, gauges={AGE: age, BUDGET: spent}
+            )
+        )
+    return FeedEntry(
+        cursor=1, received_at=at, host="collector", zone="", vantage=Vantage.SERVER, targets=tuple(targets)
+    )

@@ -1,0 +1,20 @@
+"""Building a report from a real ledger."""
+
+from cfa.config import CfaConfig
+from cfa.reports.compute import compute_report
+from cfa.reports.model import AvailabilityFigure, Report
+from cfa.reports.period import Period
+from tests.collector.ledger.sealing_world import World
+
+WEEK = Period.parse("2025-W48")
+
+
+async def report_of(world: World, period: Period = WEEK, **settings: object) -> Report:
+    """As the alarm engine makes it when the week is over."""
+    config = CfaConfig.model_validate(settings)
+    return await compute_report(config, period, world.reader, (), WEEK.end + 1000.0)
+
+
+def headline(report: Report) -> AvailabilityFigure:
+    """The share of the first service's probes that succeeded."""
+    return report.figures[0]

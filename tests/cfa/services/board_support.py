@@ -1,0 +1,27 @@
+"""Building a service board and reading its rows."""
+
+from dataclasses import replace
+from typing import Any
+
+from cfa.engine.evaluator import Evaluator
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import FeedEntry, Reading
+from tests.cfa.service_world import series
+from tests.cfa.world import START
+
+
+def board_of(judge: Evaluator, later: float = 0.0) -> ServiceBoard:
+    return ServiceBoard(judge, ServiceCatalogue(judge.config.services), judge.incidents(), judge.at + later)
+
+
+def rows(judge: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
+    board = board_of(judge, later)
+    return {board.names[number]: board.row(number) for number in board.order}
+
+
+def count(judge: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
+    one, at = replace(series("az1-canary-1", table, table, "az1"), **changes), START + second
+    readings = (Reading(series=one, at=int(at), counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}),)
+    judge.step(FeedEntry(cursor=1, received_at=at, host=one.host, zone="az1", vantage=one.vantage, readings=readings))

@@ -1,0 +1,16 @@
+"""A lease server for a pair of alarm engines."""
+
+import time
+
+from aiohttp import web
+
+from collector.api.lease import Leases
+from collector.api.leases import LeaseApi
+from tests.cfa.shell_world import FakeCollector
+
+
+def leasing(collector: FakeCollector) -> web.Application:
+    """A collector that also lends, and has been up for long."""
+    app = collector.application()
+    LeaseApi(Leases(time.monotonic() - 60)).add_routes(app.router)
+    return app

@@ -1,0 +1,35 @@
+"""A scrape target, and a ledger that adds up its readings."""
+
+from typing import Any
+
+from collector.config.scrape import ScrapeTarget, ServiceCounters
+from collector.scrape.parts import ServiceComponents
+from collector.scrape.server import ScrapeResult
+from collector.scrape.service_server import ServiceServer
+
+TARGET = ScrapeTarget(name="shop/10.0.1.5:9090", zone="az1", role="server", url="http://10.0.1.5:9090/metrics")
+Counts = dict[str, dict[str, int]]
+
+
+class Ledger:
+    """Reads one answer after the other, two seconds apart, and adds up what each brought."""
+
+    def __init__(self, **changes: Any) -> None:
+        meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
+        self.counters = ServiceCounters.model_validate(meaning)
+        self.parts = ServiceComponents(self.counters)
+        self.server = ServiceServer(self.counters, TARGET, self.parts)
+        self.at = 1000.0
+        self.counts: Counts = {}
+
+    def read(self, text: str, *, is_written: bool = True) -> ScrapeResult:
+        """What the next answer says; it is added up once it is written."""
+        self.at += 2
+        said = self.server.read(text, self.at)
+        if is_written:
+            said.commit()
+            for reading in said.readings:
+                part = self.counts.setdefault(reading.series.table, {})
+                for outcome, count in reading.counts.items():
+                    part[outcome.value] = part.get(outcome.value, 0) + count
+        return said
