@@ -3,6 +3,7 @@
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -122,7 +123,7 @@ def find_config_files(config: Config) -> ConfigFiles:
     settings = list(walk(config))
     named = {_absolute(setting.file) for setting in settings if setting.file and not _is_misplaced_url(setting.file)}
     mentioned = {file for setting in settings if File.MENTIONED in setting.marks for file in _mentioned_files(setting)}
-    named |= {file for file in mentioned if not file.is_relative_to(_absolute(config.state_dir))}
+    named |= {file for file in _with_imports(mentioned) if not file.is_relative_to(_absolute(config.state_dir))}
     return ConfigFiles(_absolute(Path(tree.file)), tuple(map(_absolute, config.origin.included)), tuple(sorted(named)))
 
 
@@ -133,6 +134,19 @@ def _mentioned_files(setting: Setting) -> Iterator[Path]:
     for word in (text, text.rpartition(":")[0], *quoted, *re.split(r"""[\s=:;&|<>()@"']+""", text)):
         if os.path.isfile(path := folder / expand_home(word)):  # noqa: PTH113 -- Path.is_file may raise
             yield _absolute(path)
+
+
+def _with_imports(files: set[Path]) -> set[Path]:
+    """Add the modules and packages that Python files import from their own folder, directly or through each other."""
+    found, pending = set(files), [(file.parent, file) for file in files if file.suffix == ".py"]
+    for folder, file in pending:
+        with suppress(OSError):  # the copy reports it
+            lines = re.findall(r"(?m)^\s*(?:from|import)\s(.*)", file.read_text(encoding="utf-8", errors="replace"))
+            for name in set(re.findall(r"\w+", " ".join(lines))):
+                new = {*folder.glob(f"{name}.py"), *folder.glob(f"{name}/**/*.py")} - found
+                found |= new
+                pending += [(folder, module) for module in new]
+    return found
 
 
 def _is_misplaced_url(path: Path) -> bool:

@@ -13,6 +13,7 @@ from fivenines.config import ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import NotEditable, add_sections
 from fivenines.config.includes import Includes
 from fivenines.config.origin import Purpose
+from fivenines.config.written_secrets import written_secret
 from fivenines.importing.model import Findings, Settings
 from fivenines.importing.plan import plan_additions
 from fivenines.importing.report import report_json, report_lines
@@ -60,6 +61,9 @@ def import_checks(
         fail("\n".join(map(one_line, (*findings.problems, *findings.notes, _NOTHING_FOUND))))
     additions = plan_additions(findings, existing, _find_problem, secrets.path_for)
     values = [str(value) for _, value in scalars(additions)]
+    for name, service in additions.get("services", {}).items():
+        if keys := written_secret(service if isinstance(service, dict) else {"url": service}):
+            findings.notes.append(f"{'.'.join((name, *keys))} seems to hold a secret; write ${{NAME}} in its place")
     secret_files = secrets.missing(values)
     if additions:
         result = _extended(config, text, additions)

@@ -82,6 +82,11 @@ def place_of(config: Config, key: str) -> str:
     return f"{node.file}:{line}"
 
 
+def without_place(problem: str) -> str:
+    """Return a problem without its file, line and key, which an edit elsewhere may change."""
+    return problem.split(": ", 2)[-1]
+
+
 def _at(config: Config, location: KeyPath, problem: str) -> str:
     path, node, line = locate(location, config.origin.tree)
     return f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"

@@ -11,7 +11,7 @@ import contextlib
 import gc
 import logging
 import os
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Collection
 from functools import partial
 from pathlib import Path
 from time import monotonic
@@ -30,7 +30,7 @@ from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded import preflight
 from fivenines.embedded.auto_reload import AutoReload
 from fivenines.embedded.component_runner import ComponentRunner, ReloadRejected, apply_sections
-from fivenines.embedded.config_files import find_problems, place_of
+from fivenines.embedded.config_files import find_problems, place_of, without_place
 from fivenines.embedded.gateway import COLLECTOR_KEYS
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
@@ -73,6 +73,8 @@ class Reloader:
     ) -> None:
         self._purpose, self._auto = purpose, auto
         self.config = config
+        self.known_problems: Collection[str] = ()
+        """The problems with which the components run already. They are no reason to reject a change."""
         _ = config.cfa.burn_rates  # read them now, so that a reload can tell whether their file has changed
         self._path = file_to_reload(path)
         self._apply_overrides, self._print_progress = amend, say
@@ -251,7 +253,9 @@ class Reloader:
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
-        if problems := [*find_problems(new_config, sections, permissions=False), *_storage_problems(sections)]:
+        known = set(map(without_place, self.known_problems))
+        found = (*find_problems(new_config, sections, permissions=False), *_storage_problems(sections))
+        if problems := [problem for problem in found if without_place(problem) not in known]:
             raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart

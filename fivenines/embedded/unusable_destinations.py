@@ -19,7 +19,7 @@ RECHECK_SECONDS = 10.0
 @contextlib.asynccontextmanager
 async def announcing_unusable_destinations(reloader: Reloader) -> AsyncIterator[None]:
     """Check the destinations now and, during the block, for as long as one of them cannot be used."""
-    problems = destination_problems(reloader.config)
+    reloader.known_problems = problems = destination_problems(reloader.config)
     for problem in problems:
         reloader.announce(f"warning: a destination cannot be used: {problem}", failed=False)
     task = asyncio.create_task(_report_until_repaired(reloader, problems), name=COMPONENT)
@@ -35,4 +35,5 @@ async def _report_until_repaired(reloader: Reloader, problems: list[str]) -> Non
         TROUBLES.report(TroubleKind.DESTINATION_UNUSABLE, COMPONENT, ". ".join(problems))
         await asyncio.sleep(RECHECK_SECONDS)
         problems = await asyncio.to_thread(destination_problems, reloader.config)
+    reloader.known_problems = ()
     TROUBLES.clear(TroubleKind.DESTINATION_UNUSABLE, COMPONENT)

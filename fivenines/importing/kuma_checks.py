@@ -139,6 +139,8 @@ def _json_query(entry: Entry, monitor: Section) -> Settings:
     if path == "$":
         entry.changes.append("the body must now be JSON; for plain text, replace require with expect_body")
     entry.notes.append("a path through a list needs an index, such as nodes[0].state, which Kuma lets you omit")
+    if operator == "contains":
+        entry.changes.append("contains now needs a text or a list; Kuma also searches the digits of a number")
     spellings = ", ".join(json_spellings(value))
     comparison = {
         "==": f"in [{spellings}]",

@@ -218,6 +218,15 @@ def test_a_file_that_is_left_out_is_named(fivenines, original, empty, name, reas
     assert "a destination cannot be used" in fivenines(empty, "restore", "../backup.tar").output
 
 
+def test_the_modules_that_a_python_check_imports_are_restored(fivenines, original, empty):
+    (original / "fivenines.yaml").write_text("services: {shop: {python: 'probe.py:run'}}")
+    for name, text in {"probe": "import os, first", "first": "from second import x", "second": "", "other": ""}.items():
+        (original / f"{name}.py").write_text(text)
+    fivenines(original, "backup", "../backup.tar")
+    fivenines(empty, "restore", "../backup.tar")
+    assert {path.stem for path in empty.glob("*.py")} == {"probe", "first", "second"}
+
+
 def test_an_ordinary_installation_is_only_told_of_its_unset_variable(fivenines, original, empty, monkeypatch):
     add(original, "gateway: {listen: '127.0.0.1:9'}\nbackup: ../backups\nnotify:\n  slack: ${HOOK}")
     monkeypatch.setenv("HOOK", URL + SECRET)

@@ -6,7 +6,7 @@ import pytest
 
 from cfa.state import file as state_file
 from fivenines.config import ConfigError, load
-from fivenines.embedded.config_files import SECTIONS, find_problems
+from fivenines.embedded.config_files import SECTIONS, destination_problems, find_problems
 from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.troubles import TROUBLES
@@ -116,3 +116,12 @@ async def test_a_reload_does_not_restart_an_engine_that_works_from_memory(files)
 def test_a_pattern_that_misses_all_files_of_its_folder_is_a_warning(files):
     (warning,) = files("include: d/*.yml", d_a="services: {api: 'https://api.example'}").origin.warnings
     assert "d/*.yml matches no file, not even d/a.yaml" in warning
+
+
+async def test_a_destination_that_was_unusable_at_the_start_blocks_no_reload(files):
+    reloader = Reloader(files("notify: {slack: gone}\nservices: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
+    reloader.known_problems = destination_problems(reloader.config)
+    for name, is_applied in (("also-gone", False), ("gone", True)):
+        files(f"services: {{b: 'tcp://b:1'}}\nnotify: [{{slack: {name}}}]")
+        await reloader._handle_request(RecordingRunner({"canary", "cfa"}), ReloadRequest())
+        assert ("b" in reloader.config.services) is is_applied

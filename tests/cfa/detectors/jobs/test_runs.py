@@ -178,6 +178,8 @@ def test_the_open_run_of_a_release_is_kept(source, tmp_path):
     story.wait(HOUR)
     if source == "snapshot":
         snapshot = msgspec.msgpack.decode(story.evaluator.snapshot())
+        snapshot |= snapshot.pop("rules") | {"open": [], "closed": [], "candidates": []}  # the layout of version 12
+        snapshot["scalars"]["failed_at"] = None
         snapshot["jobs"]["jobs"]["backup"] = msgspec.json.decode(RELEASED_STATE)
         story.evaluator = Evaluator.restore(story.config.cfa, msgspec.msgpack.encode(snapshot | {"version": 12}))
     else:
