@@ -20,10 +20,10 @@ from pathlib import Path
 
 from benchmarks.bulk_frames import RemoteWrite, Ticks, table
 from benchmarks.figures import Result
-from benchmarks.processes import memory_bytes, running
 from benchmarks.target_files import free_port
 from collector.config import CollectorConfig
 from fivenines_core.wire.column_batch import decode_told
+from tests.processes import memory_bytes, running
 
 SERIES = int(os.environ.get("BENCH_SERIES", "1000000"))
 TICKS = int(os.environ.get("BENCH_TICKS", "5"))

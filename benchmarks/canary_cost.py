@@ -24,10 +24,10 @@ from time import monotonic
 from typing import Any
 
 from benchmarks.figures import Result
-from benchmarks.processes import cpu_seconds, running
 from benchmarks.target_files import certificate, free_port
 from canary.client.connection import HttpConnection, open_http, open_tcp
 from fivenines_core.wire.codec import decode_batch
+from tests.processes import cpu_seconds, running
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))

@@ -15,8 +15,8 @@ from pathlib import Path
 import yaml
 
 from benchmarks.figures import Result
-from benchmarks.processes import cpu_seconds, memory_bytes, running
 from benchmarks.target_files import certificate, free_port
+from tests.processes import cpu_seconds, memory_bytes, running
 
 CHECKS, EVERY_SECONDS, RELOADS, MEASURED_SECONDS = 100, 10, 5, 20.0
 LIMIT_MB = 60.0

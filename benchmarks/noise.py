@@ -11,13 +11,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 
-from benchmarks.checks.faults import Message
-from benchmarks.checks.scenario import Scenario
-from benchmarks.checks.world import simulate
 from benchmarks.figures import Result
 from benchmarks.noise_peers import GATUS, PEERS
 from benchmarks.noise_worlds import History, Score, generate_world, parse_worlds, score
 from fivenines.config import ConfigError
+from tests.check_simulation.faults import Message
+from tests.check_simulation.scenario import Scenario
+from tests.check_simulation.world import simulate
 
 SEEDS = (0, 1)
 VARIANTS: tuple[dict[str, str], ...] = ({}, {"page_after": "45s"}, {"page_after": "2m"})

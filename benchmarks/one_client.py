@@ -16,8 +16,8 @@ import boto3
 from botocore.config import Config
 
 from benchmarks.load import ACCESS_KEY, REGION, SECRET, percentile
-from benchmarks.processes import cpu_seconds
 from benchmarks.stores import TABLE, Running
+from tests.processes import cpu_seconds
 
 SECONDS = float(os.environ.get("BENCH_ONE_CLIENT_SECONDS", "4"))
 """For each store and operation, in pieces that take turns."""

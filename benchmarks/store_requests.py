@@ -21,9 +21,9 @@ import uvloop
 from benchmarks import one_client, store_cases
 from benchmarks.figures import Result
 from benchmarks.load import Crowd, Heard, percentile
-from benchmarks.processes import cpu_seconds, fsync_seconds, memory_bytes
 from benchmarks.store_cases import Case
 from benchmarks.stores import STORES, Missing, Running, cache
+from tests.processes import cpu_seconds, fsync_seconds, memory_bytes
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
 SECONDS = float(os.environ.get("BENCH_SECONDS", "2"))

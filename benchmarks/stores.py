@@ -25,9 +25,9 @@ from pathlib import Path
 import yaml
 
 from benchmarks.load import ACCESS_KEY, SECRET
-from benchmarks.processes import running
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
+from tests.processes import running
 
 DYNALITE, MOTO = "4.0.0", "5.2.5"
 TABLE = "bench"

@@ -26,8 +26,8 @@ from pathlib import Path
 from benchmarks.canary_cost import BLACKBOX, Target, target
 from benchmarks.figures import Result
 from benchmarks.key_exchange import relay
-from benchmarks.processes import cpu_seconds, memory_bytes, running
 from benchmarks.target_files import free_port
+from tests.processes import cpu_seconds, memory_bytes, running
 
 ROWS = {f"{checks}-{scheme}": (checks, scheme) for checks in (20, 1000, 10_000) for scheme in ("http", "https")}
 OTHER_ROWS = {"dead-service": "benchmarks.dead_service", "weekly-report": "benchmarks.weekly_report"}

@@ -13,12 +13,12 @@ from urllib.request import urlopen
 
 from typer.testing import CliRunner
 
-from benchmarks.checks.scenario import service_name
 from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS
-from benchmarks.processes import running
 from benchmarks.target_files import free_port
 from fivenines.commands import locations
 from fivenines_core.model.join_token import JoinToken
+from tests.check_simulation.scenario import service_name
+from tests.processes import running
 
 START_SECONDS = 120.0
 SEAL_AFTER_SECONDS = 10

@@ -10,10 +10,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple
 
-from benchmarks.checks.canary import Canary
-from benchmarks.checks.clock import VirtualClock
-from benchmarks.checks.faults import Fault, Network, Response
-from benchmarks.checks.scenario import Scenario
 from canary.config import CanaryConfig
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
@@ -21,6 +17,10 @@ from canary.schedule.plan import Host, hosts
 from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Level, Outcome
+from tests.check_simulation.canary import Canary
+from tests.check_simulation.clock import VirtualClock
+from tests.check_simulation.faults import Fault, Network, Response
+from tests.check_simulation.scenario import Scenario
 
 LOCATIONS, CHECKS, EVERY_SECONDS = 30, 1000, 30
 SCENARIO = Scenario(services=({"every": f"{EVERY_SECONDS}s"},) * CHECKS, seconds=0, locations=LOCATIONS)

@@ -13,19 +13,19 @@ from pathlib import Path
 import aiohttp
 from aiohttp import web
 
-from benchmarks.checks.clock import VirtualClock
-from benchmarks.checks.scenario import EPOCH, service_name
 from benchmarks.figures import Result
 from benchmarks.locations import fleet
 from benchmarks.locations.centre import Centre, running_centre
 from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS, LOCATIONS, PHASES, SCENARIO, Phase
 from benchmarks.locations.senders import Sender, follow_real_time
-from benchmarks.processes import cpu_seconds, memory_bytes
 from benchmarks.target_files import free_port
 from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.codec import decode_intervals
 from fivenines_core.wire.observation import Level, Outcome
+from tests.check_simulation.clock import VirtualClock
+from tests.check_simulation.scenario import EPOCH, service_name
+from tests.processes import cpu_seconds, memory_bytes
 
 PREPARE_SECONDS = 45.0
 """The time allowed for simulating the five minutes in which the centre is away."""

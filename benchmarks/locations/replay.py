@@ -15,8 +15,6 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
-from benchmarks.checks.clock import VirtualClock
-from benchmarks.checks.scenario import EPOCH
 from benchmarks.locations.fleet import AWAY_SECONDS, PHASES, SCENARIO, Location, start_locations
 from cfa.delivery.planning import Planner
 from cfa.engine.evaluator import Evaluator
@@ -29,6 +27,8 @@ from collector.ledger.ledger import Ledger
 from fivenines.embedded.part import tune_gc
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.codec import decode_feed
+from tests.check_simulation.clock import VirtualClock
+from tests.check_simulation.scenario import EPOCH
 
 ZERO = AWAY_SECONDS + 1
 BACKLOG_BATCH_SECONDS = 0.5

@@ -10,8 +10,6 @@ from importlib.metadata import version
 import aiohttp
 import msgspec
 
-from benchmarks.checks.clock import VirtualClock
-from benchmarks.checks.scenario import EPOCH
 from benchmarks.locations.fleet import CHECKS, Location
 from canary.reporting.http import POST_TIMEOUT_SECONDS
 from canary.reporting.reporter import PAUSE_SECONDS
@@ -19,6 +17,8 @@ from fivenines_core.model.join_token import JoinToken
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate
 from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import decode_confirmation_requests
+from tests.check_simulation.clock import VirtualClock
+from tests.check_simulation.scenario import EPOCH
 
 WAIT_SECONDS = 20
 TICK_SECONDS = 0.01

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.checks.faults import Fault, Message, Network
 from benchmarks.noise import SEEDS, main, replay
 from benchmarks.noise_peers import GATUS
 from benchmarks.noise_worlds import WEEK_SECONDS, History, generate_world, score
+from tests.check_simulation.faults import Fault, Message, Network
 
 
 def test_it_prints_each_message_as_json_and_the_peers_beside_it(

@@ -12,7 +12,6 @@ import pytest
 import urllib3
 from typer.testing import CliRunner
 
-from benchmarks.processes import running
 from cluster.config.loopback import load_topology
 from fivenines.cli import app
 from fivenines.config import Config
@@ -21,6 +20,7 @@ from tests.cluster.small_region import STEADY
 from tests.compatibility.client import PATIENCE_SECONDS, Client
 from tests.dashboards.peers import missing, program
 from tests.ports import free_port
+from tests.processes import running
 from tests.s3_server import s3_server
 
 NODE_MODULES = Path(__file__).with_name("node_modules")

@@ -12,7 +12,7 @@ import pytest
 from dashboards.config import ConsoleConfig
 from dashboards.console.app import run
 from tests.dashboards import samples
-from tests.dashboards.fake_judgement import Fake, serving
+from tests.dashboards.fake_engine import Fake, serving
 from tests.ports import free_port
 
 

@@ -3,9 +3,6 @@
 from collections.abc import Callable, Iterable
 from functools import partial
 
-from benchmarks.checks.clock import VirtualClock
-from benchmarks.checks.faults import Message, MessageKind
-from benchmarks.checks.scenario import EPOCH, Silence, service_name, service_number
 from cfa.delivery.planning import Planner
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
@@ -18,6 +15,9 @@ from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
+from tests.check_simulation.clock import VirtualClock
+from tests.check_simulation.faults import Message, MessageKind
+from tests.check_simulation.scenario import EPOCH, Silence, service_name, service_number
 
 KINDS: dict[str, MessageKind] = {"trigger": "page", "update": "update", "resolve": "resolved", "ticket": "ticket"}
 TICK_SECONDS = 1.0

@@ -4,13 +4,13 @@ import math
 from dataclasses import dataclass
 from operator import attrgetter
 
-from benchmarks.checks.canary import Canary, Probe
-from benchmarks.checks.center import TICK_SECONDS, CheckEvaluator, Collector, Engine
-from benchmarks.checks.clock import VirtualClock
-from benchmarks.checks.faults import Message, Network
-from benchmarks.checks.scenario import Scenario, service_name
 from canary.schedule.plan import hosts
 from cfa.engine.evaluator import Evaluator
+from tests.check_simulation.canary import Canary, Probe
+from tests.check_simulation.center import TICK_SECONDS, CheckEvaluator, Collector, Engine
+from tests.check_simulation.clock import VirtualClock
+from tests.check_simulation.faults import Message, Network
+from tests.check_simulation.scenario import Scenario, service_name
 
 SETTLE_SECONDS = 15.0
 """How long a service is still simulated after its last probe of a fault can have ended."""
