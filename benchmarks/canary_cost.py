@@ -27,7 +27,7 @@ from benchmarks.figures import Result
 from benchmarks.target_files import certificate, free_port
 from canary.client.connection import HttpConnection, open_http, open_tcp
 from fivenines_core.wire.codec import decode_batch
-from tests.processes import cpu_seconds, running
+from tests.processes import cpu_seconds, running, stock_openssl
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))
@@ -333,7 +333,7 @@ def run() -> Result:
     """The table; the ratio is that of fresh probes without TLS."""
     import uvloop  # noqa: PLC0415
 
-    with tempfile.TemporaryDirectory() as folder:
+    with stock_openssl(), tempfile.TemporaryDirectory() as folder:
         found, rounds, still = uvloop.run(measure(Path(folder)))
     best = min(rounds, key=lambda r: r.p99)
     figures = {

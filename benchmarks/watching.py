@@ -4,8 +4,11 @@ Each check is probed every ten seconds over a new connection, with Prometheus' d
 program has its own server, which counts the probes. CPU, memory and bytes written are those of the whole program, from
 /proc. Prometheus keeps the results and has one alert rule; the Alertmanager that it needs to page is left out.
 
-The rows up to 1,000 checks run together for five minutes, which includes all periodic writes. With 10,000 checks each
-program runs alone. ``BENCH_ROWS`` selects rows, such as ``20-http,10000-https,dead-service,weekly-report``.
+The first rows are the usual workload: https by host name, one check a service, with nginx, dnsmasq and the system's
+resolver. The others probe an IP address, with ten checks a service. ``OPENSSL_CONF`` is set to an empty file for all.
+
+The named rows run together for five minutes, which includes all periodic writes; then the others up to 1,000 checks do.
+With 10,000 checks each program runs alone. ``BENCH_ROWS`` selects rows, such as ``20-named,10000-https,dead-service``.
 ``BENCH_PROGRAMS=fivenines`` leaves Prometheus out, and ``BENCH_SECONDS`` changes how long a row is measured.
 """
 
@@ -23,13 +26,19 @@ from dataclasses import dataclass, field
 from importlib import import_module
 from pathlib import Path
 
+import msgspec
+
+from benchmarks import named_sites
 from benchmarks.canary_cost import BLACKBOX, Target, target
 from benchmarks.figures import Result
 from benchmarks.key_exchange import relay
 from benchmarks.target_files import free_port
-from tests.processes import cpu_seconds, memory_bytes, running
+from tests.processes import cpu_seconds, memory_bytes, running, stock_openssl
 
-ROWS = {f"{checks}-{scheme}": (checks, scheme) for checks in (20, 1000, 10_000) for scheme in ("http", "https")}
+NAMED_ROWS = {f"{checks}-named": (checks, "https") for checks in (1000, 20)}
+ROWS = NAMED_ROWS | {
+    f"{checks}-{scheme}": (checks, scheme) for checks in (20, 1000, 10_000) for scheme in ("http", "https")
+}
 OTHER_ROWS = {"dead-service": "benchmarks.dead_service", "weekly-report": "benchmarks.weekly_report"}
 EVERY_SECONDS = 10
 ALONE_FROM_CHECKS = 10_000
@@ -41,7 +50,7 @@ FIVENINES = Path(sys.executable).parent / "fivenines"
 RULES = "groups: [{name: checks, rules: [{alert: Down, expr: probe_success == 0, for: 10s}]}]"
 COLUMNS = {
     "probes_per_second": ("probes/s", ".1f"),
-    "core_percent": ("% of a core", ".1f"),
+    "core_percent": ("% of a core", ".2f"),
     "mb": ("MB resident", ".0f"),
     "written_mb_per_day": ("MB written a day", ",.0f"),
     "open_files": ("open files", ".0f"),
@@ -51,16 +60,12 @@ COLUMNS = {
 
 
 @contextlib.contextmanager
-def fivenines(folder: Path, urls: list[str], authority: Path | None) -> Iterator[tuple[int, ...]]:
-    """Ten checks a service, everything in one process. The block begins when it has started."""
+def fivenines(folder: Path, services: list[list[str]], authority: Path | None) -> Iterator[tuple[int, ...]]:
+    """Watch each service's URLs in one process. The block begins when it has started."""
     settings = {"every": EVERY_SECONDS, "within": EVERY_SECONDS} | ({"ca_file": str(authority)} if authority else {})
-    services = {
-        f"service-{first // 10}": [{"url": url, **settings} for url in urls[first : first + 10]]
-        for first in range(0, len(urls), 10)
-    }
     ports = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
     config = {
-        "services": services,
+        "services": {f"service-{n}": [{"url": url, **settings} for url in urls] for n, urls in enumerate(services)},
         "state_dir": str(folder / "state"),
         "canary": {"admin_ports": {"local": free_port()}},
         **ports,
@@ -77,7 +82,7 @@ def fivenines(folder: Path, urls: list[str], authority: Path | None) -> Iterator
 
 
 @contextlib.contextmanager
-def prometheus(folder: Path, urls: list[str], authority: Path | None) -> Iterator[tuple[int, ...]]:
+def prometheus(folder: Path, services: list[list[str]], authority: Path | None) -> Iterator[tuple[int, ...]]:
     """As blackbox_exporter's own page configures it."""
     assert BLACKBOX
     assert PROMETHEUS
@@ -94,7 +99,7 @@ def prometheus(folder: Path, urls: list[str], authority: Path | None) -> Iterato
         "job_name": "checks",
         "metrics_path": "/probe",
         "params": {"module": ["http"]},
-        "static_configs": [{"targets": urls}],
+        "static_configs": [{"targets": [url for urls in services for url in urls]}],
         "relabel_configs": relabel,
     }
     config = {
@@ -133,7 +138,7 @@ class Started:
 
     case: Case
     folder: Path
-    server: Target
+    server: Target | named_sites.Sites
     pids: tuple[int, ...]
 
     def totals(self) -> dict[str, float]:
@@ -150,12 +155,19 @@ def start(case: Case, stack: contextlib.ExitStack) -> Started:
     """Start a case's server and program, until ``stack`` is closed."""
     checks, scheme = ROWS[case.row]
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-    server = stack.enter_context(target(folder, tls=scheme == "https"))
+    is_named = case.row in NAMED_ROWS
+    server: Target | named_sites.Sites = stack.enter_context(
+        named_sites.sites(folder) if is_named else target(folder, tls=scheme == "https")
+    )
     ports = [server.port] * checks
     if server.authority:
         ports[0] = stack.enter_context(relay(server.port, case.groups))
-    urls = [f"{scheme}://127.0.0.1:{port}/{number}" for number, port in enumerate(ports)]
-    pids = stack.enter_context(PROGRAMS[case.program](folder, urls, server.authority))
+    if is_named:
+        services = [[f"https://site-{number}.{named_sites.DOMAIN}:{port}/"] for number, port in enumerate(ports)]
+    else:
+        urls = [f"{scheme}://127.0.0.1:{port}/{number}" for number, port in enumerate(ports)]
+        services = [urls[first : first + 10] for first in range(0, checks, 10)]
+    pids = stack.enter_context(PROGRAMS[case.program](folder, services, server.authority))
     if case.program == "fivenines":
         case.figures["start_cpu_seconds"] = cpu_seconds(pids)
     return Started(case, folder, server, pids)
@@ -173,7 +185,7 @@ def status_seconds(folder: Path) -> float:
 
 def measure(cases: list[Case], seconds: float) -> None:
     """Run the cases at the same time, and fill in their figures."""
-    with contextlib.ExitStack() as stack:
+    with stock_openssl(), contextlib.ExitStack() as stack:
         started = [start(case, stack) for case in cases]
         time.sleep(WARM_UP_SECONDS)
         before = [(each.totals(), time.monotonic()) for each in started]
@@ -186,6 +198,15 @@ def measure(cases: list[Case], seconds: float) -> None:
         for each in started:
             if each.case.program == "fivenines":
                 each.case.figures["status_seconds"] = status_seconds(each.folder)
+
+
+def measure_named(cases: list[Case]) -> list[Case]:
+    """Return the cases with their figures, which :func:`main` measures in a private network."""
+    if lacking := named_sites.missing():
+        print(f"skipping the named rows, which need {lacking}", file=sys.stderr)
+        return []
+    command = [sys.executable, "-m", "benchmarks.watching", msgspec.json.encode(cases).decode()]
+    return msgspec.json.decode(named_sites.run_in_private_network(command), type=list[Case])
 
 
 def selected(variable: str, known: list[str]) -> list[str]:
@@ -211,23 +232,38 @@ def format_table(cases: list[Case]) -> list[str]:
 def run() -> Result:
     """Measure the selected rows."""
     rows, programs = selected("BENCH_ROWS", [*ROWS, *OTHER_ROWS]), selected("BENCH_PROGRAMS", list(PROGRAMS))
-    cases = [Case(row, program) for row in rows if row in ROWS for program in programs]
+    if named := [Case(row, program) for row in rows if row in NAMED_ROWS for program in programs]:
+        named = measure_named(named)
+    cases = [Case(row, program) for row in rows if row in ROWS.keys() - NAMED_ROWS for program in programs]
     if together := [case for case in cases if ROWS[case.row][0] < ALONE_FROM_CHECKS]:
         measure(together, TOGETHER_SECONDS)
     for case in cases:
         if case not in together:
             measure([case], ALONE_SECONDS)
+    cases = named + cases
     figures = {f"{case.program}_{name}_{case.row}": value for case in cases for name, value in case.figures.items()}
     lines = format_table(cases) if cases else []
     for row in filter(OTHER_ROWS.__contains__, rows):
         result: Result = import_module(OTHER_ROWS[row]).run()
         figures |= {f"{name}_{row}": value for name, value in result.figures.items()}
         lines.append(f"{row:<24}{'  '.join(f'{name} {value:.4g}' for name, value in result.figures.items())}")
-    ours, theirs = (figures.get(f"{program}_core_percent_1000-http") for program in ("fivenines", "prometheus"))
+    ours, theirs = (figures.get(f"{program}_core_percent_1000-named") for program in ("fivenines", "prometheus"))
     return Result(
         name="watching",
         figures=figures,
         ratio=theirs / ours if ours and theirs else None,
-        against=f"CPU of Prometheus with blackbox_exporter, 1,000 http checks every {EVERY_SECONDS} s",
+        against=f"CPU of Prometheus with blackbox_exporter, 1,000 https checks by name every {EVERY_SECONDS} s",
         table="\n".join(lines),
     )
+
+
+def main(cases_json: str) -> None:
+    """Measure named cases inside the private network, and print them as JSON."""
+    cases = msgspec.json.decode(cases_json, type=list[Case])
+    with named_sites.name_server():
+        measure(cases, TOGETHER_SECONDS)
+    print(msgspec.json.encode(cases).decode())
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -7,6 +7,7 @@ import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 _TICK_SECONDS = 1.0 / os.sysconf("SC_CLK_TCK")
 _GOODBYE_SECONDS = 10.0
@@ -69,6 +70,11 @@ def running(command: list[str], log: Path, **environment: str) -> Iterator[int]:
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
+
+
+def stock_openssl() -> contextlib.AbstractContextManager[object]:
+    """Give the processes that start in the block OpenSSL's own defaults instead of this machine's ``openssl.cnf``."""
+    return patch.dict(os.environ, OPENSSL_CONF=os.devnull)
 
 
 def fsync_seconds(folder: Path, times: int = 50) -> float:
