@@ -1,4 +1,4 @@
-"""The instruments of other tests tell waiting from a machine that stands still."""
+"""The timing helpers distinguish real waiting from a stalled machine."""
 
 import asyncio
 import time

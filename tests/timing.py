@@ -1,4 +1,4 @@
-"""Claims about waiting that hold on a busy machine, where the wall clock also counts the time that others had the processor."""
+"""Timing assertions that hold on a busy machine, where wall time includes waiting for the CPU."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""An incident has one life: one file makes it, one file commits it; read from the source itself."""
+"""Only one module creates incidents, and only one commits them."""
 
 import ast
 from functools import cache

@@ -1,4 +1,4 @@
-"""One wiring: what runs in virtual time is built by the code that builds what is deployed."""
+"""Simulations and deployments are built by the same wiring code."""
 
 import ast
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The union of two ledgers equals what the hosts handed over, whoever is killed, over HTTP and over JetStream."""
+"""Two ledgers together hold every result once while processes are killed, over HTTP and JetStream."""
 
 from pathlib import Path
 

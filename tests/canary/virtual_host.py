@@ -1,4 +1,4 @@
-"""One real canary host in virtual time, whose only check asks a scripted service."""
+"""A real canary host in virtual time, with one check of a scripted service."""
 
 import asyncio
 import json

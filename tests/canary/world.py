@@ -1,4 +1,4 @@
-"""A small world on loopback for a canary to ask: name server, store, collector, certificates; each breakable."""
+"""A fake name server, store and collector on loopback, with certificates and injectable faults."""
 
 import asyncio
 import contextlib

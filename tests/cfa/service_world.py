@@ -1,4 +1,4 @@
-"""Services of the users' own in virtual time: six canary hosts ask each check at each address, and the feed brings it all."""
+"""A simulated feed of users' services: six canary hosts probe each check at each address."""
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace

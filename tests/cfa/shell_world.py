@@ -1,4 +1,4 @@
-"""A scripted judgement, a collector to feed it and a receiver for its pages: the world around the shells."""
+"""A scripted evaluator, a collector and a webhook receiver, for tests of the alarm engine's I/O."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""Backtests: the same entries under another policy, held against what was recorded."""
+"""Backtests replay entries under another policy and compare the result with the recorded one."""
 
 import itertools
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""Feed → judgement → outbox → log and webhook, and the API, as one running part."""
+"""The running alarm engine: feed, evaluator, outbox, log, webhook and API."""
 
 import asyncio
 import socket

@@ -1,4 +1,4 @@
-"""A region in virtual time: canaries ask a store that exists only as a table of faults, and the feed brings it all."""
+"""A simulated region: canaries probe a store defined by a table of faults, and produce a feed."""
 
 import random
 from collections import Counter

@@ -1,4 +1,4 @@
-"""Whatever runs until it is cancelled ends when it is, also when something else happens at the same moment."""
+"""Long-running tasks stop when cancelled, even if another event arrives at the same moment."""
 
 import asyncio
 

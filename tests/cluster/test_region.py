@@ -1,4 +1,4 @@
-"""The back of the store as a whole: three zones, real sockets, real files."""
+"""The store's back end in three zones, with real sockets and files."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""The specification of the store's replication, checked exhaustively by Spin; and each rule of it, left out, is missed."""
+"""Spin verifies the replication specification, and finds a violation when any rule is removed."""
 
 import subprocess
 from pathlib import Path

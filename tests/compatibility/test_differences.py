@@ -1,4 +1,4 @@
-"""The comparison overlooks nothing but what DynamoDB leaves open."""
+"""The comparison of responses ignores only what DynamoDB leaves unspecified."""
 
 from collections import Counter
 

@@ -1,4 +1,4 @@
-"""A console over a fake judgement, both over real HTTP."""
+"""A console with a fake alarm engine, both over real HTTP."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""Pages of metrics as the parts show them, made by the parts' own metrics classes where those need nothing else."""
+"""Sample metrics pages, built with the components' own metrics classes where possible."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""A judgement that answers what a test tells it to, over real HTTP."""
+"""A fake alarm engine that serves scripted responses over real HTTP."""
 
 import asyncio
 import contextlib

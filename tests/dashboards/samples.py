@@ -1,4 +1,4 @@
-"""A judgement's answers for the states that the console must show well: starting, well, zone down, no data."""
+"""Sample alarm engine responses: starting, healthy, zone down and no data."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""The whole loop on one machine, as a new user meets it."""
+"""A new user's first steps, with the whole stack on one machine."""
 
 import json
 import os

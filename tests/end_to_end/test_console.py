@@ -1,4 +1,4 @@
-"""An outage from the first failure to the history, as an operator lives it in Chromium."""
+"""An operator follows an outage in Chromium, from the first failure to the history."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""The power goes at random on the running stack, and nothing that was acknowledged is lost."""
+"""Random power cuts on the running stack lose no acknowledged write."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Real processes take up a changed file, or refuse it and go on."""
+"""Real processes apply a changed configuration, or reject it and keep running."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""A service of one's own: an HTTP server, one process that watches it, and whoever is told."""
+"""One process monitors a real HTTP server and sends notifications."""
 
 import json
 import signal

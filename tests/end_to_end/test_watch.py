@@ -1,4 +1,4 @@
-"""From an address to a page: what `fivenines watch` starts tells a webhook when the service begins to fail."""
+"""`fivenines watch` notifies a webhook when the service starts to fail."""
 
 import subprocess
 import urllib.error

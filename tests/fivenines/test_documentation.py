@@ -1,4 +1,4 @@
-"""The pages hold together: links and anchors lead somewhere, examples of the configuration load, and code names pages that exist."""
+"""The manual's links resolve, its example configurations load, and the pages that code names exist."""
 
 import re
 from collections.abc import Iterator

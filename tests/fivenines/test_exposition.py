@@ -1,4 +1,4 @@
-"""Every part's ``/metrics``, by the rules: base units, endings, bounded labels; checked by promtool and by what it does not check."""
+"""Every component's ``/metrics`` passes promtool and the rules on units, suffixes and bounded labels."""
 
 import re
 import subprocess

@@ -1,4 +1,4 @@
-"""What ``docs/reference/security.md`` promises of the parts together."""
+"""The guarantees of ``docs/reference/security.md`` that span several components."""
 
 import asyncio
 import base64

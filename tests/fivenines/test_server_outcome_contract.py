@@ -1,4 +1,4 @@
-"""What a router says about the requests it has seen is what the collector reads: two rooms that do not import each other."""
+"""The collector can read a router's record of requests, although neither package imports the other."""
 
 import msgspec
 

@@ -1,4 +1,4 @@
-"""A version gets from where a deployer or a service states it to where it is counted."""
+"""A software version from a deployer or a service reaches the statistics."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Ways to misuse an HTTP door over a plain socket. Each says how many answers there must be, or that none need come."""
+"""Malformed HTTP exchanges over a plain socket, each with its expected number of responses."""
 
 import gzip
 import random

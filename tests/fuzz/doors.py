@@ -1,4 +1,4 @@
-"""The doors that are tried: one row for each route that takes something from outside.
+"""The fuzzed routes: one row for each route that accepts outside input.
 
 A route that this collector does not have (it answers 404) is left out. ``refused``: the counter of its typed refusals, by the label
 ``reason``, whose words are the ``error`` of the answers; None where a door counts in another way.

@@ -1,4 +1,4 @@
-"""A real collector in a process of its own, attacked over sockets for so many seconds; what was answered and what was counted."""
+"""Fuzzing a real collector process over sockets, and comparing its responses with its counts."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""One attempt over real sockets: every way in which it can fail has its phase and its word."""
+"""Single attempts over real sockets: each kind of failure gets the right phase and reason."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""The outcome table, and what an answer says."""
+"""Classification of responses into outcomes."""
 
 import errno
 import json

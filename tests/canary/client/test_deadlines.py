@@ -1,4 +1,4 @@
-"""Many deadlines under one timer: each is kept, none early, and nobody else's cancellation is swallowed."""
+"""Deadlines that share a timer fire on time and do not swallow other cancellations."""
 
 import asyncio
 from time import monotonic

@@ -1,4 +1,4 @@
-"""The canary's faults speak the store's JSON, and concern only what they name."""
+"""Injected canary faults use the store's JSON format and affect only their targets."""
 
 import pytest
 from pydantic import ValidationError

@@ -1,4 +1,4 @@
-"""A machine without a network says so, and nothing of the services."""
+"""A canary without a network reports its own fault, not an outage of the services."""
 
 import errno
 import socket

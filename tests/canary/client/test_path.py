@@ -1,4 +1,4 @@
-"""The way that an attempt went, as its answer tells it."""
+"""Reading an attempt's path from its response."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""An attempt over an open connection learns what any attempt learns, and is only made where it can be."""
+"""Attempts over pooled connections: when they are used, and that they match ordinary attempts."""
 
 import asyncio
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Who is asked for which name: a domain's own name server, the common one, or the machine."""
+"""The choice of resolver: a domain's own name server, the shared one, or the system's."""
 
 import asyncio
 import socket

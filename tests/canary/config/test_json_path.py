@@ -1,4 +1,4 @@
-"""Pointing into JSON."""
+"""Parsing and evaluating JSON paths."""
 
 import pytest
 from hypothesis import given

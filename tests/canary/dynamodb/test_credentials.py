@@ -1,4 +1,4 @@
-"""The key is found where AWS SDKs find it, by the variables that AWS documents, and is followed when it changes."""
+"""Credentials are found as AWS SDKs find them, and reloaded when they change."""
 
 import datetime as dt
 import json

@@ -1,4 +1,4 @@
-"""The canaries' questions put to two real servers: the bundled store's router, and moto's DynamoDB, which has transactions."""
+"""DynamoDB probes against the bundled store's router and against moto."""
 
 import contextlib
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""A canary's own expired key, wrong clock or missing permission is told as that, never as an outage."""
+"""An expired key, a wrong clock or a missing permission is reported as the canary's fault, never as an outage."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""What a canary's questions say and what answers hold."""
+"""Building DynamoDB requests and parsing their responses."""
 
 import json
 from typing import Any

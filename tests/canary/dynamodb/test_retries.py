@@ -1,4 +1,4 @@
-"""What an SDK does by default when an attempt fails; the botocore that is installed is asked, too."""
+"""The default retry rules of AWS SDKs, compared with the installed botocore."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A host that observes and reports until it is killed; writes down each observation before it hands it over."""
+"""A canary host that reports until it is killed, and logs each observation before submitting it."""
 
 import asyncio
 import os

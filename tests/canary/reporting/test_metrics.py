@@ -1,4 +1,4 @@
-"""What is counted with every probe is shown to Prometheus as its own client would show it."""
+"""Probe metrics match the output of the Prometheus client library."""
 
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families

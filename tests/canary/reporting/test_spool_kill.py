@@ -1,4 +1,4 @@
-"""kill -9 of the canary itself: what was told is told once, what was lost is within a gap that the next life tells."""
+"""After kill -9 of a canary, each result is reported once or falls in a reported gap."""
 
 import asyncio
 import random

@@ -1,4 +1,4 @@
-"""Lanes and the spool on disk: whatever answers are lost and whoever dies, the ledgers add up to what was seen."""
+"""Spool streams keep the ledgers exact through lost responses and crashes."""
 
 import shutil
 from collections import Counter

@@ -1,4 +1,4 @@
-"""What must be true of every way from a canary to a ledger."""
+"""The contract that every transport from a canary to a ledger must meet."""
 
 import time
 from collections.abc import AsyncIterator

@@ -1,4 +1,4 @@
-"""Both ways from a canary to a ledger, for one suite: HTTP, and a real nats-server."""
+"""The HTTP and JetStream transports behind one interface, with a real nats-server."""
 
 import asyncio
 import contextlib

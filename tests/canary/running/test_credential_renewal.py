@@ -1,4 +1,4 @@
-"""What a canary reads from files is renewed while it runs."""
+"""A running canary reloads credentials when their files change."""
 
 import asyncio
 import shutil

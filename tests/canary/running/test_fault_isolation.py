@@ -1,4 +1,4 @@
-"""A check's error, a lack of files and a full disk stay where they arise."""
+"""A check's error, a shortage of file descriptors and a full disk do not affect other work."""
 
 import asyncio
 import errno

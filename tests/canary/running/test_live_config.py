@@ -1,4 +1,4 @@
-"""A running canary takes other settings in place, from its own event loop or from another."""
+"""A running canary applies new settings, from its own event loop or another."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""The fake store in a process of its own, so that it can be stopped like one: prints its port, serves until it is killed."""
+"""The fake store as a separate process: it prints its port and serves until it is killed."""
 
 import asyncio
 

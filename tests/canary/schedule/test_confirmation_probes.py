@@ -1,4 +1,4 @@
-"""What one zone's canaries see fail, those of the others look at, too: at once, within a budget, counted apart."""
+"""A failure in one zone triggers prompt probes from the others, within a budget and counted separately."""
 
 import asyncio
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What has just failed is asked more often, here and in other zones, within a budget, until it has been well for a while."""
+"""A failing target gets extra probes from all zones, within a budget, until it stays healthy."""
 
 import pytest
 from hypothesis import given

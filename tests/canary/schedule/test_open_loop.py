@@ -1,4 +1,4 @@
-"""Probes are made ready in company and start alone: each once, in order, none before its time."""
+"""Probes are prepared in batches and started one by one: once each, in order, never early."""
 
 import asyncio
 from time import monotonic, sleep

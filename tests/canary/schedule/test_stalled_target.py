@@ -1,4 +1,4 @@
-"""A target that stands still loses no intended probe: they overlap, they wait, and each of them is told."""
+"""Every scheduled probe of a stalled target is run and reported, even when probes overlap."""
 
 import asyncio
 import os

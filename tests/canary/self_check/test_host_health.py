@@ -1,4 +1,4 @@
-"""When a host stops believing itself, and when it starts again."""
+"""When a host marks itself unhealthy, and when it recovers."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Where a canary finds those of the other zones, and what it learns from them."""
+"""Finding the canaries of other zones, and using them in the self-check."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""Operators over HTTP: who may act, what is refused and how, and that what is done is seen at once."""
+"""The operator API: authorization, rejected requests, and the immediate effect of actions."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""A collector or a judgement in a process that can be killed: ``kill_child.py collector|cfa DATA_DIR PORT [COLLECTOR]``."""
+"""A collector or alarm engine to be killed: ``kill_child.py collector|cfa DATA_DIR PORT [COLLECTOR]``."""
 
 import asyncio
 import sys

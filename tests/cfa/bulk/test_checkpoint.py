@@ -1,4 +1,4 @@
-"""A fleet that is kept and taken back goes on as if nothing had happened; a damaged or half-written checkpoint is never believed."""
+"""A checkpoint restores the counters exactly, and a damaged or partial one is rejected."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""kill -9 of a real judgement, again and again, while a table fails and recovers: one page, one resolve, every count once."""
+"""Repeated kill -9 of the alarm engine during a table's outage gives one page, one resolution and exact counts."""
 
 import contextlib
 import http.client

@@ -1,4 +1,4 @@
-"""Operators and the incidents of tables: silences hold pages back, what is said of an incident stays, whatever dies in between."""
+"""Silences and other operator actions on table incidents take effect and survive crashes."""
 
 import asyncio
 import shutil

@@ -1,4 +1,4 @@
-"""The lane of tables: whatever moment it dies at, nobody is paged twice, no page is lost, no count forgotten or counted twice."""
+"""A crash of the bulk runner at any point neither loses nor duplicates a page or a count."""
 
 import asyncio
 import os

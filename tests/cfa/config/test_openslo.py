@@ -1,4 +1,4 @@
-"""Objectives from OpenSLO files: taken as they are meant, or refused with file, line and remedy."""
+"""OpenSLO objectives are loaded, or rejected with file, line and remedy."""
 
 import json
 from pathlib import Path

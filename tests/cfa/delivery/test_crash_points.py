@@ -1,4 +1,4 @@
-"""Engine, outbox and second routes together, killed at every step: before and after each write, each read, each delivery.
+"""The engine, outbox and fallback routes are killed before and after each read, write and delivery.
 
 Every call of the store and every send of a destination is a point at which a life may end, on either side of it. The points of
 an undisturbed run are counted, and then one run is killed at each of them and started again on what it left behind.

@@ -1,4 +1,4 @@
-"""A fire drill goes the way of a real page, is marked as a test, is timed, and is never in the way of a real one."""
+"""A fire drill is delivered like a page, marked as a test and timed, and never delays a real page."""
 
 import asyncio
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The outbox: order per incident and destination, retries, and nobody waits for somebody else's black hole."""
+"""The outbox: order per incident and destination, retries, and isolation from hanging destinations."""
 
 import asyncio
 import sqlite3

@@ -1,4 +1,4 @@
-"""Who else is told: fallbacks, escalation, the alarm about a broken pager path, routes, grouping, limits, heartbeat."""
+"""Fallbacks, escalation, alerts about broken destinations, routes, grouping, rate limits and the heartbeat."""
 
 import asyncio
 from dataclasses import replace

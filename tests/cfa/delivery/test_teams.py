@@ -1,4 +1,4 @@
-"""Teams: who is told of what, when, and under which name."""
+"""Routing notifications to teams: recipients, timing and names."""
 
 import json
 from dataclasses import replace

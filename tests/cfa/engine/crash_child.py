@@ -1,4 +1,4 @@
-"""Runs the judgement's part with the scripted judgement until it is killed: ``crash_child.py DATA_DIR PORT COLLECTOR WEBHOOK``."""
+"""An alarm engine with a scripted evaluator, to be killed: ``crash_child.py DATA_DIR PORT COLLECTOR WEBHOOK``."""
 
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-"""A task beside the judging that raises fails alone: said, counted, told as a ticket, and begun again."""
+"""A background task that raises is logged, counted, reported in a ticket and restarted, and affects no other."""
 
 import asyncio
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""A clock that is set back hides no outage, and makes none of one into two."""
+"""Setting the clock back neither hides an outage nor splits it in two."""
 
 from collections.abc import Iterator
 from dataclasses import replace

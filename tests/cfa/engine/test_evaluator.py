@@ -1,4 +1,4 @@
-"""The judgement as a whole: deterministic, restartable, calm when it should be, quick enough."""
+"""The evaluator as a whole: determinism, restarts, false alarms and speed."""
 
 import time
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""A snapshot of an older version, written by the release that had it, goes on as if nothing had happened.
+"""The evaluator resumes from snapshots written by older releases.
 
 ``tests/scripts/snapshots/NAME.VERSION``: the judgement of a story at one moment, with open incidents. What the old release said of the rest
 of the story stands here.

@@ -1,4 +1,4 @@
-"""Feeds recorded from real stacks on which the judgement was once wrong: what it says of them now.
+"""Regression tests of the evaluator on feeds recorded from real stacks.
 
 Beside each ``NAME.json.gz`` (feed entries as the collector gives them) stands ``NAME.txt``: what happened, a line of dashes, the recorded
 trace. ``REWRITE_SCRIPTS=1 pytest`` records anew; read the diff.

@@ -1,4 +1,4 @@
-"""The engine with the real judgement over a region in virtual time: a crash changes nothing that people are told."""
+"""Replay after a crash produces the same notifications, with the real evaluator in virtual time."""
 
 import random
 from functools import cache

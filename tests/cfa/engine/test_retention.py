@@ -1,4 +1,4 @@
-"""What an engine that runs for a year writes and keeps, and what it gets back from the ledger."""
+"""A long-running engine's writes and retention, and rebuilding its state from the ledger."""
 
 import asyncio
 import time

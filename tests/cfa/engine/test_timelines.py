@@ -1,4 +1,4 @@
-"""Timelines as text: faults against the clock, and what the judgement says of them.
+"""Scripted timelines of faults, with the evaluator's expected output.
 
 A script holds commands, a line of dashes, and the recorded trace. ``REWRITE_SCRIPTS=1 pytest`` records anew; read the
 diff. Commands: ``run SECONDS``, ``objective RATIO``, ``seed N``, ``dated`` (openings say since when),

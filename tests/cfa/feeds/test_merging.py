@@ -1,4 +1,4 @@
-"""Several feeds judged as one: in order, never waiting for the dead, and in the same order again after a restart."""
+"""Merged feeds stay in order, do not wait for a dead collector, and replay identically after a restart."""
 
 import asyncio
 import random

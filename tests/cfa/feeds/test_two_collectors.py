@@ -1,4 +1,4 @@
-"""Two real collectors feed one judgement: each entry once, and nobody waits for the one that is away."""
+"""An alarm engine reads each entry of two real collectors once, and does not wait for one that is down."""
 
 import asyncio
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Silences, maintenance, acknowledgements: what they mute, whom they owe a page, and that a replay gives the same."""
+"""Silences, maintenance and acknowledgements: muting, deferred pages and replay."""
 
 import asyncio
 import random

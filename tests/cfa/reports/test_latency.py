@@ -1,4 +1,4 @@
-"""The report's shares of answers within a limit, from latencies that a collector's ledger took in."""
+"""The report's share of responses within a latency limit, from a real ledger."""
 
 import csv
 import json

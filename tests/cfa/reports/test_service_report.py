@@ -1,4 +1,4 @@
-"""The report of services of one's own, from batches that a collector's ledger took in."""
+"""The report on users' services, from a real ledger."""
 
 import csv
 from collections.abc import AsyncIterator

@@ -1,4 +1,4 @@
-"""Weeks pass on a virtual clock; the collector, the report's process, the mail server and the bucket are real."""
+"""Scheduled weekly reports on a virtual clock, with a real collector, report process, mail server and bucket."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""One row a service: state, figures and order, from the real judgement in virtual time."""
+"""The service board's states, figures and order, from the real evaluator in virtual time."""
 
 import pytest
 

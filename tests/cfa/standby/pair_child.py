@@ -1,4 +1,4 @@
-"""One of two judgements with the scripted judgement: ``pair_child.py NAME DATA_DIR PORT PEER_PORT COLLECTOR[,COLLECTOR] WEBHOOK TOKEN_FILE``."""
+"""One alarm engine of a pair: ``pair_child.py NAME DATA_DIR PORT PEER_PORT COLLECTOR[,COLLECTOR] WEBHOOK TOKEN_FILE``."""
 
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-"""Two judgements side by side send one page, and either may die."""
+"""A pair of alarm engines sends one page, even if either is killed."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""The multi-window burn-rate rules: as the SRE workbook has them, judged on the arrays, and only where they are wanted."""
+"""Multi-window burn-rate rules follow the SRE workbook and apply only where configured."""
 
 from pathlib import Path
 

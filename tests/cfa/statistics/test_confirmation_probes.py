@@ -1,4 +1,4 @@
-"""Attempts made because another zone's had failed: evidence for a page, but in no availability, window or budget."""
+"""Confirmation probes are evidence for a page, but count in no availability, window or budget."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Customers' attempts and calls: kept apart in the judgement and in the report."""
+"""Customers' attempts and calls are counted separately in the evaluator and the report."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What the detector's arithmetic promises: checked in exact fractions, by simulation, and for any set of failing nodes."""
+"""The detector's false alarm bound, checked exactly, by simulation, and for any set of failing nodes."""
 
 from fractions import Fraction
 from math import exp, log

@@ -1,4 +1,4 @@
-"""The two gates of a page, and what "sustained" means."""
+"""The two impact conditions for a page, and the definition of "sustained"."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""A cell that is asked seldom is not missed before its turn; one that is asked often is."""
+"""A matrix cell counts as missing according to its own probe interval."""
 
 from typing import Any
 

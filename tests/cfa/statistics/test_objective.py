@@ -1,4 +1,4 @@
-"""Ratios, verdicts and intervals: unknown is a value."""
+"""Ratios, verdicts and intervals, including unknown values."""
 
 from math import isnan
 

@@ -1,4 +1,4 @@
-"""boto3 finds in every endpoint of a router what it would find at DynamoDB."""
+"""Every endpoint of a router behaves like DynamoDB for boto3."""
 
 import importlib.metadata
 import socket

@@ -1,4 +1,4 @@
-"""What is answered the short way is answered as the long way does it."""
+"""The fast path gives the same responses as the general path."""
 
 import re
 

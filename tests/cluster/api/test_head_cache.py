@@ -1,4 +1,4 @@
-"""A request whose head resembles the one before is read as the parser would have read it, or left to the parser."""
+"""The cache of request heads agrees with the parser or defers to it."""
 
 import httptools
 import pytest

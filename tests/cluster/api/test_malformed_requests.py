@@ -1,4 +1,4 @@
-"""Whatever is sent to a router, it answers with a 4xx, counts it, and goes on serving."""
+"""A router responds to malformed requests with a 4xx, counts them and keeps serving."""
 
 import contextlib
 import json

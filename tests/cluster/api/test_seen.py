@@ -1,4 +1,4 @@
-"""A router remembers what it has seen, for whoever asks for a request that did not come back."""
+"""A router records recent requests, so that those without a response can be looked up."""
 
 import json
 import time

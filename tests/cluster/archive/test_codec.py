@@ -1,4 +1,4 @@
-"""Segments, snapshots and their manifests: what goes in comes out, and nothing else does."""
+"""Segments, snapshots and manifests round-trip, and invalid data is rejected."""
 
 import hashlib
 

@@ -1,4 +1,4 @@
-"""The reference and the restore: from the archive alone, as of any LSN and any time; and an audit that finds what is wrong."""
+"""Restoring from the archive at any LSN or time, and auditing it for damage."""
 
 import msgspec
 import pytest

@@ -1,4 +1,4 @@
-"""autoadmin's eyes and hands: who is alive, who is slow, where new partitions go."""
+"""Autoadmin's tracking of live and slow nodes, and its placement of new partitions."""
 
 from collections import Counter
 from itertools import pairwise

@@ -1,4 +1,4 @@
-"""What a leader decides about its group's members, one situation a test."""
+"""A leader's decisions about its group's membership."""
 
 from dataclasses import replace
 

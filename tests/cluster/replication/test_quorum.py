@@ -1,4 +1,4 @@
-"""Quorum arithmetic against its naive twin, and the pieces that rest on it."""
+"""Quorum arithmetic compared with a naive implementation, and the code that depends on it."""
 
 from itertools import combinations
 

@@ -1,4 +1,4 @@
-"""Promises of one replica or group that a sentence can state: how long, how much, in what order."""
+"""Timing, size and ordering guarantees of a replica and its group."""
 
 import time
 

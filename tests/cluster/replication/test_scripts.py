@@ -1,4 +1,4 @@
-"""Behaviour as readable text: the scripts in tests/scripts/replication, each command with the trace it must leave.
+"""The scripts in tests/scripts/replication, with the expected trace of each command.
 
 Regenerate after an intended change, and review the diff: ``REPLICATION_REWRITE=1 .venv/bin/python -m pytest tests/cluster/replication/test_scripts.py``.
 Commands: ``start|crash|checkpoint NODE…``, ``run SECONDS``, ``write NODE [COUNT]``, ``read NODE``, ``cut|mend FROM TO``, ``hand-over LEADER SUCCESSOR``, ``heal`` (from now on), ``wipe NODE``,

@@ -1,4 +1,4 @@
-"""Whom a router asks for the leader, and whom it blames."""
+"""A router's search for the leader, and which node it blames for a failure."""
 
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,4 +1,4 @@
-"""A replica whose items are still to come is not taken for one that has them: found by a scrub in the simulation (seed 106)."""
+"""A replica that is still being rebuilt is not treated as complete."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Scrub in a running region: damage of every kind is found and mended, nobody is served a wrong value, and nobody waits for it."""
+"""Scrub finds and repairs damage in a running region, without serving wrong values or blocking requests."""
 
 import asyncio
 import time

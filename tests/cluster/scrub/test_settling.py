@@ -1,4 +1,4 @@
-"""What scrub decides, without a store: who differs, which rows are suspicious, and who is right."""
+"""Scrub's decisions: which replicas differ, which rows are suspect, and which copy is correct."""
 
 import dataclasses
 

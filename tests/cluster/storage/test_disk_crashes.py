@@ -1,4 +1,4 @@
-"""Histories of a node's files drawn from a seed: lives that end at any step, and what the next life finds."""
+"""Recovery of a node's files after crashes at seeded random steps."""
 
 import random
 

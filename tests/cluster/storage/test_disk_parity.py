@@ -1,4 +1,4 @@
-"""The simulated disk does what the real one does: what was synced survives a crash; what was not may be lost, on the simulated one."""
+"""The simulated disk matches a real one: synced data survives a crash, and unsynced data may be lost."""
 
 import random
 import shutil

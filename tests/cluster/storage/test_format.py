@@ -1,4 +1,4 @@
-"""Files of another version are not touched, and people are told what to do."""
+"""Files in another format version are left untouched, and the error gives a remedy."""
 
 from pathlib import Path
 

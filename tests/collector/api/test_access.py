@@ -1,4 +1,4 @@
-"""Who gets in: TLS, client certificates, a token that writes and one that only reads."""
+"""Access to the collector: TLS, client certificates, and write and read-only tokens."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""A failure that is durable is put on the board: once, within a budget, and never because of an answer to an ask."""
+"""A stored failure requests confirmation once, within a budget; a confirmation probe never does."""
 
 import asyncio
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The ledger over HTTP: sums, availability, exclusions; strictly read, and for those who may."""
+"""The ledger API: sums, availability, exclusions, validation and authorization."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""The collector over HTTP: durable answers, polite refusals, a feed that wakes its readers."""
+"""The collector API: durable acknowledgements, rejected requests and long polling of the feed."""
 
 import asyncio
 import socket

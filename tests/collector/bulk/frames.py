@@ -1,4 +1,4 @@
-"""Frames to feed the counters' writer with, and what it should make of them."""
+"""Sample frames for the bulk writer, and their expected totals."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping

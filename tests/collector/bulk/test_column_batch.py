@@ -1,4 +1,4 @@
-"""Frames: what is written is read back, and nothing else is taken for one."""
+"""Column frames round-trip, and invalid data is rejected."""
 
 import random
 

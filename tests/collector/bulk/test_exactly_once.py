@@ -1,4 +1,4 @@
-"""Whatever is split, repeated, reordered, sealed, kept or interrupted: the totals are those of a plain dictionary."""
+"""Totals stay exact when batches are split, repeated, reordered, sealed, checkpointed or interrupted."""
 
 import os
 from collections import Counter

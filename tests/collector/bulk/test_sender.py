@@ -1,4 +1,4 @@
-"""The sender's side: nothing counted is lost between counting and acknowledgement, and what is given up is told."""
+"""The sender keeps counts until they are acknowledged, and reports any that it drops."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""Counters over a real socket: refusals with their reasons and counts, a feed in arrays, sealing beside it."""
+"""The bulk API over a real socket: rejections, the column feed and concurrent sealing."""
 
 import asyncio
 import time

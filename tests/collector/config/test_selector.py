@@ -1,4 +1,4 @@
-"""PromQL's label matchers, as people write them to say what a service's counters mean."""
+"""PromQL label matchers that select a service's counters."""
 
 import pytest
 

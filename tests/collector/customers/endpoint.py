@@ -1,4 +1,4 @@
-"""A DynamoDB endpoint that fails on purpose and keeps account of it: the other side of what a program counts."""
+"""A DynamoDB endpoint that injects failures and counts them, for comparison with a client's counts."""
 
 import asyncio
 import contextlib

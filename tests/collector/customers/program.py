@@ -1,4 +1,4 @@
-"""A customer's program: it asks a table in a loop, with the SDK's own retries, and counts what its calls came to.
+"""A customer's program that calls a table in a loop, with SDK retries, and counts the outcomes.
 
 ``python program.py PORT TABLE CALLS``: prints ``{"success": …, "throttled": …, …}``. It knows nothing of who listens,
 unless a collector's URL is given as well: then it is a program that uses the hook.

@@ -1,4 +1,4 @@
-"""The socket that hears SDK events: what it cannot hear is told, what it cannot write waits, and its memory is bounded."""
+"""The CSM server reports lost events, buffers counts that it cannot write, and bounds its memory."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""What the growth of a metric stream is, whatever restarts, is renamed, or is told by two: in virtual time."""
+"""Increases of metric streams across restarts, renames and duplicate senders, in virtual time."""
 
 from collections.abc import Iterable, Mapping
 

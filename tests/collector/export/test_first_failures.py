@@ -1,4 +1,4 @@
-"""A counter is there before what it counts, so that Prometheus sees the first failures as an increase."""
+"""Counters are exported at zero in advance, so that Prometheus sees the first failures as an increase."""
 
 from collector.export.page import TotalsCollector
 from tests.cfa.shell_world import entry

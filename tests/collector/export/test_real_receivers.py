@@ -1,4 +1,4 @@
-"""Remote write into the real programs: nothing is lost while they are away."""
+"""Remote write to real receivers loses nothing while they are down."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""A location counts only for what it was given, and loses nothing that it was asked for."""
+"""The gateway accepts all of a location's results for its assigned checks, and no others."""
 
 import time
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The Parquet history: what was sealed is what is read, at any version, by anyone who reads Parquet."""
+"""The Parquet history returns the sealed data at any version, also to other Parquet readers."""
 
 import random
 from collections import Counter

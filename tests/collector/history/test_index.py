@@ -1,4 +1,4 @@
-"""The history's index: the same answers without reading files, whatever became of it."""
+"""The history's index gives the same results as its files, even if the index is stale or damaged."""
 
 import asyncio
 import random

@@ -1,4 +1,4 @@
-"""A failure's request, as its router has seen it."""
+"""Matching a failed request with the outcome that its router recorded."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""What only the stream does: it holds what no collector takes, keeps shards apart, and survives its server's death."""
+"""JetStream buffers batches for absent collectors, separates shards and survives a server crash."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""A wrong clock costs no past."""
+"""A wrong clock does not make retention delete data early."""
 
 from collector.ledger.retention_clock import JUMP_SECONDS, TRUST_AFTER_SECONDS, RetentionClock
 

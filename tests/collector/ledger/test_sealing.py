@@ -1,4 +1,4 @@
-"""From the open file into the history and back: nothing is lost, nothing counts twice, whoever crashes when."""
+"""Sealing the ledger into history, and reading it back, neither loses nor duplicates counts at any crash point."""
 
 import asyncio
 import random

@@ -1,4 +1,4 @@
-"""Counters of servers become readings of what happened since the last look."""
+"""Cumulative server counters become increases since the previous scrape."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Whatever a server goes through, nothing is counted twice, and only what nobody could see is lost."""
+"""Simulated server histories: nothing is counted twice, and only unobservable counts are lost."""
 
 from dataclasses import dataclass, field
 

@@ -1,4 +1,4 @@
-"""What a service's own counters say of its parts: page after page, as its servers report it."""
+"""Counts for each part of a service, from successive scrapes of its servers."""
 
 import pytest
 

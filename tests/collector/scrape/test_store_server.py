@@ -1,4 +1,4 @@
-"""The third vantage against real HTTP servers."""
+"""Scraping the store's server counters over real HTTP."""
 
 import asyncio
 import time

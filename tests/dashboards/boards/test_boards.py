@@ -1,4 +1,4 @@
-"""Dashboards as code: well made, current, the same every time."""
+"""Generated dashboards are valid, up to date and deterministic."""
 
 import copy
 import json

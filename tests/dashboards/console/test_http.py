@@ -1,4 +1,4 @@
-"""The console over real HTTP, with a fake judgement behind it."""
+"""The console over real HTTP, with a fake alarm engine."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""What operators did, in the console: who took it, what is muted, notes, parts, the evidence of the end."""
+"""The console's display of acknowledgements, silences, notes, an incident's parts and evidence of recovery."""
 
 import aiohttp
 import msgspec

@@ -1,4 +1,4 @@
-"""What the console makes of services: folding, budgets, graphs and typed times."""
+"""Services on the console: folding, budgets, graphs and time input."""
 
 from datetime import datetime
 from fnmatch import fnmatchcase

@@ -1,4 +1,4 @@
-"""The main page and the incident's page as values."""
+"""The view models of the overview and incident pages."""
 
 from types import SimpleNamespace
 from typing import Any

@@ -1,4 +1,4 @@
-"""The command: today's policy and another one over a ledger's folder, with nothing running."""
+"""``fivenines backtest`` compares two policies on a ledger's folder, offline."""
 
 import json
 import sqlite3

@@ -1,4 +1,4 @@
-"""``fivenines … run``: one part, by the file that it is given."""
+"""``fivenines … run`` starts one component from the given file."""
 
 from importlib.metadata import version
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""``fivenines config check --ask``: each check is asked, each destination is told, and what fails comes with a remedy."""
+"""``fivenines config check --ask`` runs each check, notifies each destination, and gives remedies for failures."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""``fivenines incidents``, ``silence`` and ``maintenance`` against a real judgement's API: what people type, and what they read."""
+"""``fivenines incidents``, ``silence`` and ``maintenance`` against a real alarm engine."""
 
 import asyncio
 import json

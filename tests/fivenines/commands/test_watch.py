@@ -1,4 +1,4 @@
-"""``fivenines watch`` with --no-start: what is asked, shown and written."""
+"""``fivenines watch --no-start``: its probes, its output and the file that it writes."""
 
 import ssl
 from collections.abc import Iterator

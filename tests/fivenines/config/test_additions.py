@@ -1,4 +1,4 @@
-"""What is added to a configuration's text, and that nothing else in it changes."""
+"""Adding to a configuration file leaves the rest of its text unchanged."""
 
 import pytest
 import yaml

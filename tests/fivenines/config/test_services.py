@@ -1,4 +1,4 @@
-"""``services`` and ``notify``: a few words become the settings of canaries and alarm engine."""
+"""``services`` and ``notify`` expand into the settings of the canaries and the alarm engine."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""A part that has an event loop of its own in the same process."""
+"""Running a component on its own event loop in the same process."""
 
 import asyncio
 import threading

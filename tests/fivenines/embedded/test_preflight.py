@@ -1,4 +1,4 @@
-"""What is in the way of a stack."""
+"""Preflight checks for problems that would stop a stack from starting."""
 
 import socket
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""How the rooms are joined."""
+"""The wiring between components."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Importing lists of URLs, and naming the files that are none."""
+"""Importing lists of URLs, and rejecting files in other formats."""
 
 from pathlib import Path
 

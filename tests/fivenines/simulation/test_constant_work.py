@@ -1,4 +1,4 @@
-"""What routers' caches cost MemDS."""
+"""The load that routers' caches put on MemDS."""
 
 import asyncio
 

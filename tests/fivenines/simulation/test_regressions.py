@@ -1,4 +1,4 @@
-"""What the swarm once found, as the smallest story that shows it."""
+"""Minimal regression tests for bugs that the swarm found."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The one writer of whole files, and syncing as macOS needs it."""
+"""Atomic file writes, and syncing on macOS."""
 
 import errno
 import fcntl

@@ -1,4 +1,4 @@
-"""Shares in pages and summaries."""
+"""Formatting percentages for pages and summaries."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Whatever bytes arrive, the decoder answers with a value or with WireError."""
+"""For any input, the decoder returns a value or raises WireError."""
 
 import contextlib
 import random

@@ -1,4 +1,4 @@
-"""Merging is addition: any order, any grouping, one ledger."""
+"""Merging counts gives the same totals in any order and grouping."""
 
 import random
 

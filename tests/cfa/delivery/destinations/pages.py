@@ -1,4 +1,4 @@
-"""Notifications from the real engine, and text that tries to be more than text."""
+"""Notifications from the real engine, and text with injected markup."""
 
 from dataclasses import replace
 from functools import cache

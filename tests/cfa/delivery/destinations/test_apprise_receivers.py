@@ -1,4 +1,4 @@
-"""Several receivers in one Apprise file: the trouble of one stays its own."""
+"""A failing receiver does not affect the others in the same Apprise file."""
 
 import asyncio
 import re

@@ -1,4 +1,4 @@
-"""How a page leaves: through logins, certificates and proxies, and what counts as a heartbeat that was taken."""
+"""Delivery with logins, certificates and proxies, and when a heartbeat counts as accepted."""
 
 import ssl
 from base64 import b64encode

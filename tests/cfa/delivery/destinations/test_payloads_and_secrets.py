@@ -1,4 +1,4 @@
-"""PagerDuty, Slack, signed webhooks, mail and Apprise: what each receives, and that no secret is ever told."""
+"""Payloads for PagerDuty, Slack, signed webhooks, mail and Apprise, which never leak a secret."""
 
 import hashlib
 import hmac

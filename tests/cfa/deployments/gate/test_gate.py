@@ -1,4 +1,4 @@
-"""The gate's answers to deployments that are drawn from a seed, asked as a pipeline asks: again and again."""
+"""The gate's decisions on seeded random deployments, polled as a pipeline would."""
 
 from collections import Counter
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""What is done about an incident by itself: decided, carried out, taken back."""
+"""Automatic mitigations: deciding, applying and reverting them."""
 
 import asyncio
 import json

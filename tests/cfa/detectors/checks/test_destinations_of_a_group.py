@@ -1,4 +1,4 @@
-"""One incident of several services: each destination is told of its own, and a pager is woken when it has to be."""
+"""In a grouped incident, each destination is notified of its own services and paged when necessary."""
 
 import pytest
 

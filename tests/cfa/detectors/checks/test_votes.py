@@ -1,4 +1,4 @@
-"""Who votes, what confirms a recovery, and which failures are the present."""
+"""Which locations vote, what confirms a recovery, and which failures are current."""
 
 import zlib
 from dataclasses import replace

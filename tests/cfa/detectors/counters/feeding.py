@@ -1,4 +1,4 @@
-"""A counters' feed for the fleet of tables, made by the collector itself, and what a plain dictionary makes of it."""
+"""A counter feed produced by the collector, and a dictionary as the reference model."""
 
 from collections.abc import Iterable, Mapping
 from typing import cast

@@ -1,4 +1,4 @@
-"""One fault that canaries and counters both see is one page; what canaries do not account for has its own."""
+"""A fault seen by both canaries and counters pages once, and other faults page separately."""
 
 import shutil
 from dataclasses import replace

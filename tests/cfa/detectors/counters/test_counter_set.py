@@ -1,4 +1,4 @@
-"""All tables and their roll-ups over a feed that the collector's books made: what a plain dictionary adds up to."""
+"""Counts of tables and their roll-ups match a dictionary fed the same data."""
 
 from collections import Counter
 

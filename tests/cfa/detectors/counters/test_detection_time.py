@@ -1,4 +1,4 @@
-"""After what time an outage is seen: what is said of it is what the detector does."""
+"""The reported time to detect an outage matches the detector's behaviour."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""The detector in arrays is the detector of :mod:`cfa.statistics.evidence`, and keeps its promise about false alarms in any order of requests."""
+"""The vectorized detector matches :mod:`cfa.statistics.evidence`, and bounds false alarms in any request order."""
 
 from math import log
 

@@ -1,4 +1,4 @@
-"""Tables that fail become incidents: one for each explanation, woken for what matters, over when it is over."""
+"""Incidents for failing tables: one per cause, their severity and their resolution."""
 
 import numpy as np
 import pytest

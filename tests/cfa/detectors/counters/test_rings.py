@@ -1,4 +1,4 @@
-"""Windows of many rows are exactly what a plain list of all events adds up to, at their documented edge."""
+"""Ring buffer windows match a recount of all events, including at their edges."""
 
 import itertools
 from collections import Counter

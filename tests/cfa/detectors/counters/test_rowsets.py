@@ -1,4 +1,4 @@
-"""Sets of rows are what Python's sets are."""
+"""Row sets behave like Python sets."""
 
 import numpy as np
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""What servers and customers count, where no canary asks: one page that names it, and none for what heals itself."""
+"""Server and customer counts page once for a fault that no canary probes, and not for a transient one."""
 
 import random
 from collections.abc import Callable, Iterator

@@ -1,4 +1,4 @@
-"""Storage nodes whose log does not reach the archive: a ticket, then a page, and it closes when it is over."""
+"""A log that is not being archived opens a ticket, then pages, and resolves on recovery."""
 
 import pytest
 

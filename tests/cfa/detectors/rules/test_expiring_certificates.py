@@ -1,4 +1,4 @@
-"""A certificate that ends soon is a ticket: whoever it belongs to has time, and its service has answered everybody."""
+"""A certificate that expires soon opens a ticket and does not count as an outage."""
 
 from collections.abc import Iterable
 

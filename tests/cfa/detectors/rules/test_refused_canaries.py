@@ -1,4 +1,4 @@
-"""A service that refuses the canaries' own key is not watched, and that is told: as a ticket, with the reason, never as an outage."""
+"""A service that rejects the canaries' key gets a ticket with the reason, never an outage."""
 
 import itertools
 

@@ -1,4 +1,4 @@
-"""The named findings: what canaries, customers and servers say together."""
+"""Findings that combine the evidence of canaries, customers and servers."""
 
 import pytest
 

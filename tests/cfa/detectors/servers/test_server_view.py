@@ -1,4 +1,4 @@
-"""The canaries' word joined with the servers'."""
+"""Comparing the canaries' results with the servers' counts."""
 
 import pytest
 

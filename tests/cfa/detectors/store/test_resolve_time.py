@@ -1,4 +1,4 @@
-"""How long after a fault its end is told, with which evidence: the clearing rule against attempts in virtual time."""
+"""The time and evidence needed to resolve an incident after its fault ends, in virtual time."""
 
 import random
 from statistics import median

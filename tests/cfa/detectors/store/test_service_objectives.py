@@ -1,4 +1,4 @@
-"""Each service is held to its own objective, and what holds several to the loosest of them."""
+"""Each service has its own objective, and a scope with several services uses the loosest."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What fails is told in the user's words: a service, its zone, a check, an address; a region only where several services fail."""
+"""An incident names a service, zone, check or address, and a region only if several services fail."""
 
 from dataclasses import replace
 

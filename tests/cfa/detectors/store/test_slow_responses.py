@@ -1,4 +1,4 @@
-"""Slow is a fault of its own: told as slow, never as down, and no availability moves."""
+"""Slow responses are reported as slow, never as down, and do not change availability."""
 
 from collections.abc import Container, Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The checker of strong operations, against a naive twin that tries every order."""
+"""The linearizability checker, compared with a brute-force search."""
 
 import itertools
 

@@ -1,4 +1,4 @@
-"""``fivenines tables`` shows what the judgement says, and says what is missing when it says nothing."""
+"""``fivenines tables`` shows the alarm engine's tables, or explains why there are none."""
 
 import json
 import threading

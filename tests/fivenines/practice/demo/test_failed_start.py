@@ -1,4 +1,4 @@
-"""What a stack says when a part of it does not start."""
+"""The error message when a component of the stack fails to start."""
 
 from pathlib import Path
 from typing import Any, cast

@@ -1,4 +1,4 @@
-"""Who carries out a fault."""
+"""Routing an injected fault to the component that applies it."""
 
 import pytest
 

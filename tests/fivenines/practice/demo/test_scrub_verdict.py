@@ -1,4 +1,4 @@
-"""What the power-off drill makes of the scrubs of all zones."""
+"""The power-off drill's verdict on the scrub results of all zones."""
 
 from fivenines.practice.demo.zone_states import scrub_verdict
 

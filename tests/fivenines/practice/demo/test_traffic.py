@@ -1,4 +1,4 @@
-"""The sample applications are customers: what they saw is in the ledger, attempt by attempt and call by call."""
+"""The ledger records every attempt and call of the sample applications."""
 
 import asyncio
 from pathlib import Path

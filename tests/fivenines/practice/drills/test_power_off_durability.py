@@ -1,4 +1,4 @@
-"""What is lost, what nobody wrote, which groups are not whole: judged from what customers and zones say."""
+"""Detecting lost writes, phantom values and incomplete groups after a power cut."""
 
 from typing import Any
 

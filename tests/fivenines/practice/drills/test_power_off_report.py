@@ -1,4 +1,4 @@
-"""Verdicts for people, and which drills `fivenines drill run all` runs for how long."""
+"""The text of verdicts, and the selection and duration of drills in `fivenines drill run all`."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A drill's seed decides what its faults with a probability do: two runs draw the same sequence."""
+"""Two runs of a drill with the same seed draw the same probabilistic faults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Virtual time."""
+"""The event loop that runs in virtual time."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""Simulated sockets keep what the standard event loop's promise; virtual clocks leave nothing behind."""
+"""Simulated sockets behave like asyncio's, and virtual clocks are removed after use."""
 
 import asyncio
 import ssl
