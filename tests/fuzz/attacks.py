@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from urllib.parse import quote
 
 from tests.fuzz import mutations
-from tests.fuzz.doors import QUESTIONS, Door
+from tests.fuzz.routes import QUESTIONS, Door
 
 TOKEN = "fuzz-token"
 

@@ -18,7 +18,7 @@ import yaml
 
 from tests.fuzz import attacks
 from tests.fuzz.attacks import TOKEN, Attack
-from tests.fuzz.doors import DOORS, Door
+from tests.fuzz.routes import DOORS, Door
 from tests.ports import free_port
 
 WORKERS = 8
