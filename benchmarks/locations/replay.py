@@ -24,7 +24,7 @@ from collector.export.page import TotalsCollector
 from collector.ingest import batch as ingest
 from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
-from fivenines.embedded.part import tune_gc
+from fivenines.embedded.runtime import tune_gc
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.codec import decode_feed
 from tests.check_simulation.clock import VirtualClock

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 import msgspec
 
 from cluster.admission.allowance import Allowance
-from cluster.api.model.capacity import item_bytes
 from cluster.contract.admission import Access, Cause
 from cluster.contract.store import Index, Item, Table
 from cluster.indexes.entries import index_write_units
+from cluster.model.capacity import item_bytes
 from cluster.replica.buckets import read_units, write_units
 
 _encode = msgspec.msgpack.Encoder().encode

@@ -4,11 +4,11 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.api.model import table_settings
-from cluster.api.model.call import Call
-from cluster.api.model.errors import ApiError
-from cluster.api.model.shapes import EXPRESSION_FIELDS, Shape
 from cluster.api.operations import batches, items, ranges, resources, tables, time_to_live, transactions
+from cluster.model import table_settings
+from cluster.model.call import Call
+from cluster.model.errors import ApiError
+from cluster.model.shapes import EXPRESSION_FIELDS, Shape
 
 TARGET_PREFIX = "DynamoDB_20120810."
 MAX_BODY_BYTES = 16 * 1024 * 1024

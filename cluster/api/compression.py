@@ -4,7 +4,7 @@ import re
 import zlib
 from collections.abc import Mapping
 
-from cluster.api.model.errors import ApiError, Unreadable
+from cluster.model.errors import ApiError, Unreadable
 
 SMALLEST_BYTES = 4096
 """Shorter answers are not compressed."""

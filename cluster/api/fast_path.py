@@ -17,11 +17,11 @@ from cluster.api.connection import Request, Response
 from cluster.api.head_cache import MAX_BODY_BYTES
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
-from cluster.api.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_index_keys, check_item
-from cluster.api.model.errors import ApiError
 from cluster.api.seen import SeenRequests
 from cluster.api.signature import Claim
 from cluster.contract.store import Item, ItemKey, ReadAnswer, Store, StoreError, Table, Via
+from cluster.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_index_keys, check_item
+from cluster.model.errors import ApiError
 
 Then = Callable[[bytes | None], None]
 _JSON = "application/x-amz-json-1.0"

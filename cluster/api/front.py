@@ -23,11 +23,6 @@ from cluster.api.expressions import legacy
 from cluster.api.fast_path import FastPath
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
-from cluster.api.model import complaints
-from cluster.api.model.call import Call
-from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Invalid, Outcome, Unreadable, by_status
-from cluster.api.model.shapes import check_shape, refuse_foreign_tables
-from cluster.api.model.throttles import throttle_error
 from cluster.api.operations.transactions import first_table
 from cluster.api.seen import IDS_MAX, SeenRequests
 from cluster.api.signature import Keyring
@@ -35,6 +30,11 @@ from cluster.config import ClusterConfig
 from cluster.contract.admission import Throttled
 from cluster.contract.formats import ZoneBehind
 from cluster.contract.store import ErrorKind, Store, StoreError, Via
+from cluster.model import complaints
+from cluster.model.call import Call
+from cluster.model.errors import KINDS, MEANINGS, ApiError, Invalid, Outcome, Unreadable, by_status
+from cluster.model.shapes import check_shape, refuse_foreign_tables
+from cluster.model.throttles import throttle_error
 
 logger = logging.getLogger("cluster")
 

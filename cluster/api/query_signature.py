@@ -9,7 +9,6 @@ from collections.abc import Mapping
 from hashlib import sha256
 from urllib.parse import parse_qsl, quote
 
-from cluster.api.model.errors import ApiError
 from cluster.api.signature import (
     ALGORITHM,
     MUST_BE_SIGNED,
@@ -21,6 +20,7 @@ from cluster.api.signature import (
     epoch_of,
     read_claim,
 )
+from cluster.model.errors import ApiError
 
 _PARTS = ("Credential", "Signature", "SignedHeaders")
 _MAX_EXPIRES_SECONDS = 7 * 86_400

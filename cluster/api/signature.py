@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from hashlib import sha256
 from typing import Any
 
-from cluster.api.model.errors import ApiError
+from cluster.model.errors import ApiError
 
 SERVICE = "dynamodb"
 ALGORITHM = "AWS4-HMAC-SHA256"

@@ -260,7 +260,7 @@ class TransactionAnswer(msgspec.Struct, frozen=True):
 
 
 class ErrorKind(StrEnum):
-    """Why the back could not answer; ``cluster.api.model.errors`` maps each to status, DynamoDB error and whose fault it is."""
+    """Why the back could not answer; ``cluster.model.errors`` maps each to status, DynamoDB error and whose fault it is."""
 
     NO_LEADER = "no_leader"
     TIMEOUT = "timeout"

@@ -3,10 +3,10 @@
 from math import ceil
 from typing import NamedTuple
 
-from cluster.api.model.attributes import index_key_problem, key_attributes
-from cluster.api.model.capacity import WRITE_UNIT_BYTES, item_bytes
 from cluster.contract.store import Index, Item, Table
 from cluster.indexes.keys import index_key
+from cluster.model.attributes import index_key_problem, key_attributes
+from cluster.model.capacity import WRITE_UNIT_BYTES, item_bytes
 
 
 class IndexEntry(NamedTuple):

@@ -8,10 +8,10 @@ from collections.abc import Iterable
 from decimal import Decimal
 from typing import Any
 
-from cluster.api.model.attributes import key_attributes, key_bytes
-from cluster.api.model.numbers import MIN_EXPONENT
 from cluster.config.topology import key_hash
 from cluster.contract.store import Index, Item, KeyAttribute, Table
+from cluster.model.attributes import key_attributes, key_bytes
+from cluster.model.numbers import MIN_EXPONENT
 
 _INVERTED = bytes(range(255, -1, -1))
 _NEGATIVE, _ZERO, _POSITIVE = b"\x01", b"\x02", b"\x03"

@@ -2,11 +2,11 @@
 
 import msgspec
 
-from cluster.api.model.attributes import key_of, key_part
-from cluster.api.model.capacity import item_bytes
 from cluster.config.topology import key_hash
 from cluster.contract.messages import Counted, Refused
 from cluster.contract.store import ErrorKind, ItemKey
+from cluster.model.attributes import key_of, key_part
+from cluster.model.capacity import item_bytes
 from cluster.replica.cutover import Stage
 from cluster.replica.group import HostedGroup
 from cluster.replication.roles import ITEMS

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 import apsw
 import msgspec
 
-from cluster.api.model.attributes import key_of, key_part
 from cluster.config.topology import key_hash
 from cluster.contract.messages import WriteItem
 from cluster.contract.store import Item, ItemKey, Table, WriteRequest
+from cluster.model.attributes import key_of, key_part
 from cluster.replica.buckets import write_units
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host

@@ -5,9 +5,9 @@ from typing import NamedTuple
 
 import msgspec
 
-from cluster.api.model.capacity import item_bytes
 from cluster.contract.store import ConditionFailed, Evaluate, InvalidWrite, Table, WriteRequest
 from cluster.contract.transactions import CONDITION_CHECK, NO_REASON, Attempt, Reason
+from cluster.model.capacity import item_bytes
 
 KIND = b"I"
 OVERDUE_SECONDS = 1.0

@@ -53,7 +53,7 @@ SECTIONS = {
         "drill": "practice.commands.drill:app",
         "fault": "practice.commands.fault:app",
         "tables": "practice.commands.tables:tables",
-        "endpoints": "commands.status:endpoints",
+        "endpoints": "practice.commands.endpoints:endpoints",
     },
     "Run one component": {
         "canary": "commands.components:canary",
@@ -74,6 +74,11 @@ SECTIONS = {
 COMMANDS = {name: place for section in SECTIONS.values() for name, place in section.items()}
 JOINED_COMMANDS = {"up": "commands.joined_folder:up", "status": "commands.joined_folder:status"}
 """These replace the commands of the same name in a folder that has joined a centre."""
+
+# What the general commands call when they meet the demo. Nothing outside this table names `practice/`.
+RUN_DEMO = "practice.commands.demo:run_demo"
+RESOLVE_DEMO = "practice.commands.demo:resolve_demo"
+RENDER_DEMO_REGIONS = "practice.commands.region_status:render_regions"
 
 
 def is_for_joined_canary(arguments: Sequence[str]) -> bool:
@@ -115,12 +120,17 @@ class LazyCommands(Mapping[str, Any]):
 
 
 def build_command(name: str, place: str) -> Any:
-    """Import the function or group at ``place``, given as ``MODULE:NAME``, and return it as the command ``name``."""
-    module, _, attribute = place.partition(":")
-    definition = getattr(import_module(f"fivenines.{module}"), attribute)
+    """Return the function or group at ``place`` as the command ``name``."""
+    definition = definition_at(place)
     parent = typer.Typer(rich_markup_mode=None, pretty_exceptions_enable=False)
     if isinstance(definition, typer.Typer):
         parent.add_typer(definition, name=name)
     else:
         parent.command(name)(definition)
     return typer.main.get_group(parent).commands[name]
+
+
+def definition_at(place: str) -> Any:
+    """Import and return what ``MODULE:NAME`` names."""
+    module, _, attribute = place.partition(":")
+    return getattr(import_module(f"fivenines.{module}"), attribute)

@@ -19,7 +19,6 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
 from fivenines.commands.options import load_config_or_exit, print_warnings, require_runnable_checks
 from fivenines.config.origin import EVERYTHING
 from fivenines.config.regions import is_witness, region_configs
-from fivenines.embedded.auto_reload import AutoReload
 from fivenines.embedded.reloading import Reloader, file_to_reload
 from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.systemd import SystemdNotifier
@@ -37,7 +36,11 @@ def print_progress(line: str) -> None:
 def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: bool = False) -> Reloader:
     """Load the configuration for ``--config`` and ``--state-dir``; the latter is applied again on each reload."""
     make_output_optional()
-    auto = AutoReload(file_to_reload(path)) if auto_reload else None
+    auto = None
+    if auto_reload:
+        from fivenines.embedded.auto_reload import AutoReload  # noqa: PLC0415
+
+        auto = AutoReload(file_to_reload(path))
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings([*config.origin.warnings, *open_console_warnings(config)])
     require_runnable_checks(config)

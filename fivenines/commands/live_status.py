@@ -11,7 +11,7 @@ from rich.live import Live
 from rich.segment import Segment, Segments
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
-from fivenines.commands.region_status import render_regions
+from fivenines.commands.command_table import RENDER_DEMO_REGIONS, definition_at
 from fivenines.commands.status import render_screen
 from fivenines.config.regions import region_configs
 from fivenines.embedded.reloading import Reloader
@@ -26,7 +26,11 @@ async def show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
             with contextlib.suppress(EngineUnreachable):
                 config = with_read_token(reloader.config)
                 configs, client = region_configs(config), AlarmEngineClient.from_config(config.cfa)
-                build_screen = partial(render_regions, configs) if len(configs) > 1 else partial(render_screen, client)
+                build_screen = (
+                    partial(definition_at(RENDER_DEMO_REGIONS), configs)
+                    if len(configs) > 1
+                    else partial(render_screen, client)
+                )
                 view, _ = await asyncio.to_thread(build_screen, live.console.width)
                 live.update(view, refresh=not is_behind(live.console.file))  # or a pause would replay old tables
             with contextlib.suppress(TimeoutError):

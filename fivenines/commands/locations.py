@@ -22,11 +22,11 @@ from fivenines.commands.options import (
     load_instance_config,
     print_json,
     print_warnings,
+    public_url,
 )
 from fivenines.commands.options_operators import CfaOption
 from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.services import OWN_LOCATION
-from fivenines.embedded.gateway import public_url
 from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.model.join_token import JoinToken
 

@@ -1,6 +1,7 @@
 """Options and helpers shared by the commands: loading and checking the configuration (shell)."""
 
 import contextlib
+import socket
 from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
@@ -8,6 +9,7 @@ from typing import Annotated
 
 import typer
 
+from collector.config.gateway import GatewayConfig
 from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
@@ -16,7 +18,7 @@ from fivenines.config.origin import Purpose
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
 from fivenines_core.io.validation_errors import format_error_list
-from fivenines_core.model.listening import ListenAddress
+from fivenines_core.model.listening import ListenAddress, listener_url, without_wildcard
 
 # Most commands import these from here.
 __all__ = [
@@ -62,6 +64,12 @@ def parse_listen_option(text: str | None) -> ListenAddress | None:
         return None if text is None else ListenAddress.parse(text)
     except ValueError as error:
         fail(f"--listen: {error}")
+
+
+def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
+    """Return the URL that canaries dial to reach a gateway that listens on ``address``."""
+    name = socket.gethostname()
+    return without_wildcard(settings.url, name) if settings.url else listener_url(*address, tls=True, name=name)
 
 
 def print_warnings(warnings: Iterable[str]) -> None:

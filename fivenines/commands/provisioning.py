@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from cluster.config.loopback import load_topology
 from dashboards.build import provisioning_files
 from dashboards.prometheus import TOKEN_FILE, ScrapeTarget, prometheus_config
+from fivenines.commands.command_table import RESOLVE_DEMO, definition_at
 from fivenines.commands.options import print_warnings
 from fivenines.config import Config
 from fivenines.embedded.component_specs import monitoring_components
-from fivenines.embedded.wiring import resolve, resolve_monitoring
+from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.durable_files import replace_durably
 from fivenines_core.io.secret_file import read_token
 
@@ -52,7 +52,8 @@ def _as_started(config: Config) -> Config:
         return config
     if config.services:
         return resolve_monitoring(config, config.state_dir)
-    return resolve(config, load_topology(config.cluster), config.state_dir)
+    demo: Config = definition_at(RESOLVE_DEMO)(config)
+    return demo
 
 
 def _token_files(config: Config) -> dict[str, Path]:

@@ -1,4 +1,4 @@
-"""The commands ``fivenines status`` (state of all services) and ``fivenines endpoints`` (store addresses) (shell)."""
+"""The command ``fivenines status``: show the state of all services (shell)."""
 
 import contextlib
 import time
@@ -14,6 +14,7 @@ from rich.live import Live
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected, first_readable_token
 from fivenines.clients.running import find_running
+from fivenines.commands.command_table import RENDER_DEMO_REGIONS, definition_at
 from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.overview import render_locations, render_overview, render_service_detail
@@ -78,11 +79,10 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
     if REGION.get() is None and (running := find_running(path)) and not running.is_demo:
         return AlarmEngineClient(url or running.url, token=first_readable_token(map(Path, running.token_files))), None
     from fivenines.commands.options import load_region_configs  # noqa: PLC0415 - slow
-    from fivenines.commands.region_status import render_regions  # noqa: PLC0415
 
     configs = load_region_configs(path)
     client = AlarmEngineClient.from_config(next(iter(configs.values())).cfa, url)
-    return client, partial(render_regions, configs) if len(configs) > 1 else None
+    return client, partial(definition_at(RENDER_DEMO_REGIONS), configs) if len(configs) > 1 else None
 
 
 def render_screen(
@@ -115,50 +115,3 @@ def _fleet(client: AlarmEngineClient) -> Fleet | None:
     with contextlib.suppress(RequestRejected):  # an older alarm engine
         return client.locations()
     return None
-
-
-def endpoints(
-    config: ConfigOption = None,
-    _region: RegionOption = None,
-    as_json: JsonOption = False,
-    env: Annotated[
-        bool,
-        typer.Option(
-            "--env", help='Print shell commands that set the address and keys: eval "$(fivenines endpoints --env)".'
-        ),
-    ] = False,
-) -> None:
-    """Show the bundled store's addresses and credentials.
-
-    Use them to connect with boto3 or the AWS CLI.
-
-    Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables
-    """
-    from fivenines.commands.endpoints import export_lines, list_endpoints  # noqa: PLC0415
-    from fivenines.commands.options import load_region_configs  # noqa: PLC0415
-    from fivenines.config.regions import is_witness  # noqa: PLC0415
-
-    first, *rest = load_region_configs(config).values()
-    first_region, other_regions = (
-        list_endpoints(first),
-        [list_endpoints(region_config) for region_config in rest if not is_witness(region_config)],
-    )
-    if env and first_region["secret_access_key"] is None:
-        fail("No credentials yet. Run `fivenines up` first.")
-    if env:
-        typer.echo("\n".join(export_lines(first_region)))
-    elif as_json:
-        print_json(first_region)
-    else:
-        for region in (first_region, *other_regions):
-            if other_regions:
-                typer.echo(f"Region {region['region']}")
-            for endpoint in region["endpoints"]:
-                typer.echo(
-                    f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {region['dns']}, CA {region['ca_file']})"
-                )
-                typer.echo(f"{'':<10} {'  '.join(endpoint['urls'])}")
-        lines = (
-            export_lines(first_region) if first_region["secret_access_key"] else ["none yet: run `fivenines up` first"]
-        )
-        typer.echo("\nCredentials of the bundled store:\n  " + "\n  ".join(lines))

@@ -7,6 +7,7 @@ import typer
 
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.commands.check_jobs import welcome_lines
+from fivenines.commands.command_table import RUN_DEMO, definition_at
 from fivenines.commands.foreground import make_reloader, run_in_foreground
 from fivenines.commands.options import (
     ConfigOption,
@@ -16,9 +17,10 @@ from fivenines.commands.options import (
     fail,
     first_cause,
     parse_listen_option,
+    public_url,
 )
 from fivenines.config import Config
-from fivenines.embedded.gateway import EmbeddedGateway, public_url
+from fivenines.embedded.component_specs import gateway_settings
 from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.runtime import run
@@ -62,9 +64,8 @@ def up(
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
         if auto_reload:
             fail("fivenines up: --auto-reload does not apply to the demo; add services to fivenines.yaml first.")
-        from fivenines.practice.commands.demo import run_demo  # noqa: PLC0415 - 9 MB that only the demo needs
-
-        return run_demo(reloader, "up", quiet=quiet)
+        definition_at(RUN_DEMO)(reloader, "up", quiet=quiet)
+        return
     greet = partial(_print_welcome, listen=address, auto_reload=auto_reload)
     try:
         run(run_in_foreground(run_monitoring(reloader, address), greet, reloader, quiet=quiet))
@@ -93,7 +94,7 @@ def _print_welcome(config: Config, listen: ListenAddress | None = None, *, auto_
 
 
 def _location_lines(config: Config, listen: ListenAddress | None) -> list[str]:
-    settings, inventory = EmbeddedGateway(listen).settings(config), config.cfa.inventory
+    settings, inventory = gateway_settings(config, listen), config.cfa.inventory
     if settings.listen:
         return [
             f"  Locations {' · '.join(inventory.locations)}   (add one: fivenines locations add NAME)",

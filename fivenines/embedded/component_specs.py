@@ -1,14 +1,20 @@
-"""List the components to run on this machine, with their names, readiness URLs and listening addresses (pure).
-
-The "stack" is the bundled demo store, the components that monitor it, and a generator of sample traffic.
-"""
+"""List the components to run on this machine, with their names, readiness URLs and listening addresses (pure)."""
 
 from dataclasses import dataclass
 
-from cluster.config.topology import Address, Topology
+from cluster.config.topology import Address
+from collector.config.gateway import GatewayConfig
 from fivenines.config import Config
-from fivenines.config.regions import is_witness
 from fivenines_core.model.listening import ListenAddress, listener_url
+
+COLLECTOR_KEYS = (
+    "collector.host",
+    "collector.port",
+    "collector.token_file",
+    "collector.tls_certificate_file",
+    "canary.collector_tls",
+)
+"""The settings of other sections that the gateway reads when it starts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,24 +37,6 @@ class ComponentSpec:
     def section(self) -> str:
         """The configuration section that this component uses."""
         return "cluster" if self.kind in ("zone", "dns") else self.kind
-
-
-def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec, ...]:
-    """Return every component of the stack: the store, the monitoring components and the sample traffic.
-
-    A witness region only votes in replication, so it runs nothing but the store's zones.
-    """
-    zones = tuple(_zone_component(topology, index) for index in range(len(topology.zones)))
-    if is_witness(config):
-        return zones
-    dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
-    traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
-    return (
-        dns,
-        *zones,
-        *monitoring_components(config),
-        ComponentSpec("traffic", "traffic", None, f"{listener_url(*traffic)}/ready", 1, (traffic,)),
-    )
 
 
 def monitoring_components(config: Config) -> tuple[ComponentSpec, ...]:
@@ -75,9 +63,6 @@ def gateway_component(address: ListenAddress) -> ComponentSpec:
     return ComponentSpec("gateway", "gateway", None, "", 0, (address,))
 
 
-def _zone_component(topology: Topology, index: int) -> ComponentSpec:
-    zone = topology.zones[index]
-    listens = [zone.transport, zone.admin, *(node.metrics for node in zone.nodes)]
-    for router in zone.routers:
-        listens += [router.https, *router.http.values()]
-    return ComponentSpec(f"zone-{zone.name}", "zone", zone.name, f"http://{zone.admin}/ready", 0, tuple(listens))
+def gateway_settings(config: Config, listen: ListenAddress | None) -> GatewayConfig:
+    """Return the ``gateway`` section in effect. ``listen`` is the option ``--listen``, which overrides the setting."""
+    return config.gateway.model_copy(update={"listen": str(listen)}) if listen else config.gateway

@@ -4,15 +4,19 @@ import asyncio
 import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.embedded.component_runner import ComponentRunner
 from fivenines.embedded.component_specs import ComponentSpec
-from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.model.listening import ListenAddress
+
+if TYPE_CHECKING:
+    from fivenines.embedded.gateway import EmbeddedGateway
 
 READY_TIMEOUT_SECONDS = 10.0
 
@@ -27,11 +31,17 @@ class ComponentTasks(ComponentRunner):
     restarts_components = False
 
     def __init__(self, listen: ListenAddress | None = None) -> None:
-        self.gateway = EmbeddedGateway(listen)
+        self.listen = listen
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._canaries: dict[str, LiveConfig] = {}
         self._group = asyncio.TaskGroup()
         self._distributed: Config | None = None
+
+    @cached_property
+    def _gateway(self) -> "EmbeddedGateway":
+        from fivenines.embedded.gateway import EmbeddedGateway  # noqa: PLC0415 - most processes run none
+
+        return EmbeddedGateway(self.listen)
 
     @abstractmethod
     async def run(
@@ -67,7 +77,7 @@ class ComponentTasks(ComponentRunner):
                 return self.run(component, config, ready, self._canaries.get(component.name))
             if not has_started:
                 self._distributed = config
-            return self.gateway.run(self._distributed or config, ready)
+            return self._gateway.run(self._distributed or config, ready)
 
         supervised = keep_running(component.name, work, lambda: has_started and self.restarts_components)
         task = self._tasks[component.name] = asyncio.create_task(supervised)
@@ -92,7 +102,7 @@ class ComponentTasks(ComponentRunner):
         """Hand the new assignments to the gateway, if it runs here."""
         if "gateway" in self._tasks:
             self._distributed = resolved
-            await self.gateway.publish(resolved)
+            await self._gateway.publish(resolved)
 
     async def _cancel_and_wait(self, name: str) -> None:
         if task := self._tasks.get(name):

@@ -1,24 +1,15 @@
 """Run the gateway as a task of this process, and hand it the assignments of each configuration (shell)."""
 
 import asyncio
-import socket
 
-from collector.config.gateway import GatewayConfig
 from collector.gateway.boards import AssignmentBoard, Workload
+from collector.gateway.process import run
 from collector.gateway.upstream import CollectorAddress
 from fivenines.config import Config
 from fivenines.config.assignments import assignment_for
+from fivenines.embedded.component_specs import gateway_settings
 from fivenines_core.io.client_tls import collector_tls
-from fivenines_core.model.listening import ListenAddress, listener_url, without_wildcard
-
-COLLECTOR_KEYS = (
-    "collector.host",
-    "collector.port",
-    "collector.token_file",
-    "collector.tls_certificate_file",
-    "canary.collector_tls",
-)
-"""The settings of other sections that the gateway reads when it starts."""
+from fivenines_core.model.listening import ListenAddress, listener_url
 
 
 class EmbeddedGateway:
@@ -28,16 +19,12 @@ class EmbeddedGateway:
         self._listen = listen
         self._board = AssignmentBoard()
 
-    def settings(self, config: Config) -> GatewayConfig:
-        """Return the ``gateway`` section in effect."""
-        return config.gateway.model_copy(update={"listen": str(self._listen)}) if self._listen else config.gateway
-
     async def run(self, config: Config, ready: asyncio.Event) -> None:
         """Run the gateway until it is cancelled."""
-        from collector.gateway.process import run  # noqa: PLC0415 -- most processes run none
-
         await self.publish(config)
-        await run(self.settings(config), config.state_dir, _collector_address(config), self._board, ready)
+        await run(
+            gateway_settings(config, self._listen), config.state_dir, _collector_address(config), self._board, ready
+        )
 
     async def publish(self, config: Config) -> None:
         """Give the joined canaries their assignments under ``config``."""
@@ -60,9 +47,3 @@ def _collector_address(config: Config) -> CollectorAddress:
     )
     context = collector_tls(tls, url)
     return CollectorAddress(url.rstrip("/"), collector.token_file, context)
-
-
-def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
-    """Return the URL that canaries dial to reach a gateway that listens on ``address``."""
-    name = socket.gethostname()
-    return without_wildcard(settings.url, name) if settings.url else listener_url(*address, tls=True, name=name)

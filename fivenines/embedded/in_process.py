@@ -18,12 +18,11 @@ from fivenines.config.successors import as_saved, keep_names, rename_hints
 from fivenines.embedded import preflight, secrets, used_folder
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.component_runner import ReloadRejected
-from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
+from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
-from fivenines.embedded.gateway import EmbeddedGateway
 from fivenines.embedded.logs import LogFile
 from fivenines.embedded.loop_thread import run_in_own_loop
-from fivenines.embedded.part import component_coroutine
+from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save, saved_settings
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
@@ -54,7 +53,7 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
     config = reloader.config
     state_dir = config.state_dir.resolve()
     with preflight.lock_state_dir(state_dir, listener_url(config.console.host, config.console.port)):
-        preflight.check_ports(_with_gateway(config, EmbeddedGateway(listen)))
+        preflight.check_ports(_with_gateway(config, listen))
         resolved = _prepare_folder(reloader, state_dir)
         for program in PROGRAMS:  # imported late, because most commands need none of them
             import_module(program)
@@ -91,9 +90,9 @@ def _prepare_folder(reloader: Reloader, state_dir: Path) -> Config:
     return resolved
 
 
-def _with_gateway(config: Config, gateway: EmbeddedGateway) -> tuple[ComponentSpec, ...]:
+def _with_gateway(config: Config, listen: ListenAddress | None) -> tuple[ComponentSpec, ...]:
     """Return the monitoring components, and the gateway if it has an address, in startup order."""
-    settings = gateway.settings(config)
+    settings = gateway_settings(config, listen)
     components = [*monitoring_components(config), *([gateway_component(settings.address)] if settings.listen else [])]
     return tuple(sorted(components, key=lambda component: component.wave))
 
@@ -138,7 +137,7 @@ class _MonitoringComponents(ComponentTasks):
             config.canary.checks or config.canary.endpoints
         )  # without probes, only the services' own counters are read
         return tuple(
-            component for component in _with_gateway(config, self.gateway) if probes or component.kind != "canary"
+            component for component in _with_gateway(config, self.listen) if probes or component.kind != "canary"
         )
 
     def save(self, given: Config, resolved: Config) -> None:

@@ -1,4 +1,4 @@
-"""Check that fivenines can start: its state directory and ports are free, and its data is compatible (shell).
+"""Check that fivenines can start: its state directory and ports are free (shell).
 
 The "stack" is the set of components that one ``fivenines up`` runs on this machine.
 """
@@ -13,10 +13,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster.storage.format import OtherFormat, check
-from fivenines.config import Config
 from fivenines.embedded.component_specs import ComponentSpec
-from fivenines.embedded.used_folder import demo_problem
 from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.listener import try_listening
 
@@ -52,20 +49,6 @@ def _already_running_message(state_dir: Path, lock: str) -> str:
         f"fivenines is already up here: process {holder['pid']}, console {holder['console']}, data in {state_dir}.\n"
         "Look at it with 'fivenines status'. If fivenines.yaml has changed, apply it with 'fivenines config reload'."
     )
-
-
-def check_demo_folder(config: Config) -> None:
-    """Raise :class:`StartupConflict` if the state folder belongs to services of the user's own."""
-    if problem := demo_problem(config):
-        raise StartupConflict(problem)
-
-
-def check_state(data_dir: Path) -> None:
-    """Raise :class:`StartupConflict` if the store's files have another format version."""
-    try:
-        check(data_dir)
-    except OtherFormat as error:
-        raise StartupConflict(str(error)) from error
 
 
 def check_ports(components: tuple[ComponentSpec, ...]) -> None:

@@ -15,6 +15,7 @@ from collections.abc import AsyncIterator, Callable, Collection
 from functools import partial
 from pathlib import Path
 from time import monotonic
+from typing import TYPE_CHECKING
 
 from collector.gateway.folder import CachedRegistry
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
@@ -28,14 +29,16 @@ from fivenines.config.changes import (
 )
 from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.embedded import preflight
-from fivenines.embedded.auto_reload import AutoReload
 from fivenines.embedded.component_runner import ComponentRunner, ReloadRejected, apply_sections
+from fivenines.embedded.component_specs import COLLECTOR_KEYS
 from fivenines.embedded.config_files import find_problems, place_of, without_place
-from fivenines.embedded.gateway import COLLECTOR_KEYS
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
+
+if TYPE_CHECKING:
+    from fivenines.embedded.auto_reload import AutoReload
 
 logger = logging.getLogger("fivenines")
 
@@ -69,7 +72,7 @@ class Reloader:
         say: Callable[[str], None] | None = None,
         purpose: Purpose = EVERYTHING,
         *,
-        auto: AutoReload | None = None,
+        auto: "AutoReload | None" = None,
     ) -> None:
         self._purpose, self._auto = purpose, auto
         self.config = config
@@ -125,7 +128,7 @@ class Reloader:
             self._publish(runner, outcome)
         return outcome
 
-    async def _reload_changed_file(self, runner: ComponentRunner, auto: AutoReload) -> None:
+    async def _reload_changed_file(self, runner: ComponentRunner, auto: "AutoReload") -> None:
         def load_settled() -> Config:
             try:
                 return self._load_file()
@@ -175,7 +178,7 @@ class Reloader:
         return config
 
     async def _try_reload(
-        self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool, auto: AutoReload | None = None
+        self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool, auto: "AutoReload | None" = None
     ) -> ReloadOutcome:
         """Reload, and tell ``auto`` what became of the files' present content."""
         async with self._lock:

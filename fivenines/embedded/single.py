@@ -7,9 +7,9 @@ from prometheus_client import disable_created_metrics
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
-from fivenines.embedded.component_specs import ComponentSpec, gateway_component, monitoring_components
+from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
-from fivenines.embedded.part import component_coroutine
+from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
 from fivenines.embedded.sign_in import missing_tokens
@@ -35,7 +35,7 @@ class _SingleComponent(ComponentTasks):
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         if self._kind == "gateway":
-            return (gateway_component(self.gateway.settings(config).address),)
+            return (gateway_component(gateway_settings(config, self.listen).address),)
         return (
             next(
                 (component for component in monitoring_components(config) if component.name == self.name),

@@ -8,8 +8,6 @@ from typing import Any
 import msgspec
 
 from cluster.api.expressions.evaluation import evaluate
-from cluster.api.model.attributes import key_of_item
-from cluster.api.model.capacity import item_bytes
 from cluster.config.topology import key_hash
 from cluster.contract.store import (
     WHOLE_RING,
@@ -28,6 +26,8 @@ from cluster.contract.store import (
     WriteAnswer,
     WriteRequest,
 )
+from cluster.model.attributes import key_of_item
+from cluster.model.capacity import item_bytes
 from cluster.storage.number_order import is_numeric, rank
 
 PAGE_BYTES = 1024 * 1024

@@ -15,7 +15,8 @@ from typer.testing import CliRunner
 from cluster.config.loopback import load_topology
 from fivenines.cli import app
 from fivenines.config import Config
-from fivenines.embedded.wiring import secrets_dir, store_config
+from fivenines.embedded.wiring import secrets_dir
+from fivenines.practice.demo.wiring import store_config
 from tests.cluster.small_region import STEADY
 from tests.compatibility.client import PATIENCE_SECONDS, Client
 from tests.dashboards.peers import missing, program

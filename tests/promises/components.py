@@ -10,7 +10,7 @@ from pathlib import Path
 
 import tests.promises.clock  # noqa: F401  # before the product, which keeps references to time.time
 from fivenines.config import load
-from fivenines.embedded.part import component_coroutine
+from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.runtime import configure_logging
 from fivenines.practice.demo.stack import prepare
 

@@ -12,7 +12,7 @@ import aiohttp
 from aiohttp import web
 
 from fivenines.config import Config, load
-from fivenines.embedded.part import component_coroutine
+from fivenines.embedded.programs import component_coroutine
 from fivenines.practice.demo.stack import prepare
 from tests.ports import free_port
 from tests.promises.support import TIMEOUT_SECONDS, serving

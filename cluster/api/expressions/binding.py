@@ -15,8 +15,8 @@ from cluster.api.expressions.paths import EMPTY_SCOPE, Path, Scope, Steps, refus
 from cluster.api.expressions.projections import ProjectionParser
 from cluster.api.expressions.update_parser import UpdateParser
 from cluster.api.expressions.updates import Update
-from cluster.api.model.attributes import check_name, check_value
-from cluster.api.model.errors import Invalid, Unreadable
+from cluster.model.attributes import check_name, check_value
+from cluster.model.errors import Invalid, Unreadable
 
 CONDITION = "ConditionExpression"
 UPDATE = "UpdateExpression"

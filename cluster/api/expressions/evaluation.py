@@ -2,10 +2,10 @@
 
 from cluster.api.expressions import binding
 from cluster.api.expressions.updates import Update
-from cluster.api.model.attributes import check_depth, check_index_keys, key_attributes
-from cluster.api.model.capacity import MAX_ITEM_BYTES, item_bytes
-from cluster.api.model.errors import ApiError
 from cluster.contract.store import ConditionFailed, InvalidWrite, Item, Table, WriteRequest, WriteResult
+from cluster.model.attributes import check_depth, check_index_keys, key_attributes
+from cluster.model.capacity import MAX_ITEM_BYTES, item_bytes
+from cluster.model.errors import ApiError
 
 
 def evaluate(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:

@@ -16,10 +16,10 @@ from cluster.api.expressions.conditions import (
     Not,
 )
 from cluster.api.expressions.paths import Scope
-from cluster.api.model.attributes import index_key_problem, key_bytes, partition_key_bytes
-from cluster.api.model.errors import Invalid
 from cluster.contract.store import Bounds, Index, IndexRange, KeyAttribute, Table
 from cluster.indexes.keys import beginning, collection_prefix, encoded
+from cluster.model.attributes import index_key_problem, key_bytes, partition_key_bytes
+from cluster.model.errors import Invalid
 
 _UNSUPPORTED = "Query key condition not supported"
 _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}

@@ -20,9 +20,9 @@ from cluster.api.expressions.binding import (
     Rewritten,
 )
 from cluster.api.expressions.values import ORDERED, Value, compare
-from cluster.api.model.attributes import check_name, check_value, type_of
-from cluster.api.model.errors import Invalid, Unreadable
-from cluster.api.model.shapes import Shape, check_shape, choice, constraint, required
+from cluster.model.attributes import check_name, check_value, type_of
+from cluster.model.errors import Invalid, Unreadable
+from cluster.model.shapes import Shape, check_shape, choice, constraint, required
 
 MAX_PLACEHOLDERS = 10_000
 """Names and values of one request. DynamoDB documents no limit; parsing many more would delay the zone's heartbeats."""

@@ -2,7 +2,7 @@
 
 from cluster.api.expressions.paths import Path
 from cluster.api.expressions.tokens import Expression, Token, TokenKind
-from cluster.api.model.errors import Invalid
+from cluster.model.errors import Invalid
 
 MAX_OPERATORS = 300
 MAX_PATH_STEPS = 32  # developer guide, "Document paths"

@@ -5,8 +5,8 @@ from itertools import pairwise
 import msgspec
 
 from cluster.api.expressions.values import Value
-from cluster.api.model.errors import Invalid
 from cluster.contract.store import Item
+from cluster.model.errors import Invalid
 
 Steps = tuple[str | int, ...]
 """A path whose placeholders are replaced: attribute names and list positions."""

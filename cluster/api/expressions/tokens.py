@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from cluster.api.model.errors import Invalid
+from cluster.model.errors import Invalid
 
 MAX_BYTES = 4096
 

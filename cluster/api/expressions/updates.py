@@ -12,9 +12,9 @@ import msgspec
 from cluster.api.expressions.conditions import Misuse, type_name
 from cluster.api.expressions.paths import Path, Scope, Steps
 from cluster.api.expressions.values import Value
-from cluster.api.model import numbers
-from cluster.api.model.errors import Invalid
 from cluster.contract.store import Item
+from cluster.model import numbers
+from cluster.model.errors import Invalid
 
 WRONG_TYPE = "An operand in the update expression has an incorrect data type"
 NO_SUCH_ATTRIBUTE = "The provided expression refers to an attribute that does not exist in the item"

@@ -1,9 +1,9 @@
-"""Equality and order of attribute values (pure). Values are in their normal form (:mod:`cluster.api.model.attributes`)."""
+"""Equality and order of attribute values (pure). Values are in their normal form (:mod:`cluster.model.attributes`)."""
 
 from decimal import Decimal
 from typing import Any
 
-from cluster.api.model.attributes import decode_binary
+from cluster.model.attributes import decode_binary
 
 Value = dict[str, Any]
 """One key, the type, and what it holds: ``{"S": "text"}``."""

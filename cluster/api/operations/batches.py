@@ -8,15 +8,15 @@ from typing import Any, TypeVar
 from cluster.api.expressions import binding, legacy
 from cluster.api.expressions.paths import Steps
 from cluster.api.expressions.projections import project
-from cluster.api.model import capacity
-from cluster.api.model.attributes import check_item, key_of, key_of_item
-from cluster.api.model.call import Call
-from cluster.api.model.errors import Invalid, Unreadable
-from cluster.api.model.shapes import Shape, capacity_mode, check_shape, checked_table_name, constraint, required
 from cluster.api.operations import write_reports
 from cluster.api.operations.items import refuse_too_large, write
 from cluster.contract.admission import Throttled
 from cluster.contract.store import ItemKey, ReadAnswer, StoreError, Table, WriteResult
+from cluster.model import capacity
+from cluster.model.attributes import check_item, key_of, key_of_item
+from cluster.model.call import Call
+from cluster.model.errors import Invalid, Unreadable
+from cluster.model.shapes import Shape, capacity_mode, check_shape, checked_table_name, constraint, required
 
 MAX_GETS = 100
 MAX_WRITES = 25

@@ -3,13 +3,13 @@
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from cluster.api.model import capacity
-from cluster.api.model.attributes import check_item, index_key_problem, key_of, key_part
-from cluster.api.model.call import Call
-from cluster.api.model.errors import Invalid
 from cluster.contract.store import ErrorKind, Index, IndexRange, Item, RangeAnswer, StoreError, Table
 from cluster.indexes.entries import key_names, projected
 from cluster.indexes.keys import index_key
+from cluster.model import capacity
+from cluster.model.attributes import check_item, index_key_problem, key_of, key_part
+from cluster.model.call import Call
+from cluster.model.errors import Invalid
 
 _INVALID = "One or more parameter values were invalid: "
 

@@ -5,13 +5,13 @@ from typing import Any
 from cluster.api.expressions import binding
 from cluster.api.expressions.paths import Steps
 from cluster.api.expressions.projections import project
-from cluster.api.model import capacity
-from cluster.api.model.attributes import check_item, key_attributes, key_of, key_of_item
-from cluster.api.model.call import Call
-from cluster.api.model.errors import ApiError, Invalid
-from cluster.api.model.shapes import capacity_mode, choice, required, table_name
 from cluster.api.operations import write_reports
 from cluster.contract.store import ConditionFailed, InvalidWrite, Item, ItemKey, Table, WriteRequest, WriteResult
+from cluster.model import capacity
+from cluster.model.attributes import check_item, key_attributes, key_of, key_of_item
+from cluster.model.call import Call
+from cluster.model.errors import ApiError, Invalid
+from cluster.model.shapes import capacity_mode, choice, required, table_name
 
 _RETURN_VALUES = ("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW")
 _ON_FAILURE = ("ALL_OLD", "NONE")

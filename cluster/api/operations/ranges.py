@@ -8,11 +8,6 @@ from msgspec.structs import replace
 
 from cluster.api.expressions import binding, keys
 from cluster.api.expressions.projections import project
-from cluster.api.model import capacity
-from cluster.api.model.attributes import check_item, key_attributes, key_of, key_part, partition_key_bytes
-from cluster.api.model.call import Call
-from cluster.api.model.errors import Invalid
-from cluster.api.model.shapes import at_least_one, capacity_mode, checked_name, choice, constraint, table_name
 from cluster.api.operations import index_pages
 from cluster.config.topology import key_hash
 from cluster.contract.store import (
@@ -27,6 +22,11 @@ from cluster.contract.store import (
 )
 from cluster.indexes.entries import key_names, projected
 from cluster.indexes.keys import ring_prefix
+from cluster.model import capacity
+from cluster.model.attributes import check_item, key_attributes, key_of, key_part, partition_key_bytes
+from cluster.model.call import Call
+from cluster.model.errors import Invalid
+from cluster.model.shapes import at_least_one, capacity_mode, checked_name, choice, constraint, table_name
 
 _SELECT = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES")
 _MAX_SEGMENTS = 1_000_000

@@ -3,11 +3,11 @@
 from typing import Any
 from zlib import crc32
 
-from cluster.api.model import tags
-from cluster.api.model.call import Call
-from cluster.api.model.errors import ApiError, Invalid
-from cluster.api.model.shapes import checked_table_name, required, table_name
-from cluster.api.model.table_settings import with_option
+from cluster.model import tags
+from cluster.model.call import Call
+from cluster.model.errors import ApiError, Invalid
+from cluster.model.shapes import checked_table_name, required, table_name
+from cluster.model.table_settings import with_option
 
 _TAGS_A_PAGE = 10
 _TOKEN_PREFIX = "after:"  # noqa: S105  # of a page

@@ -6,13 +6,13 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.api.model import index_definitions, key_schemas, table_settings
-from cluster.api.model.attributes import key_attributes
-from cluster.api.model.call import Call, no_such_table
-from cluster.api.model.errors import ApiError, Invalid
-from cluster.api.model.shapes import at_least_one, table_name
 from cluster.contract.store import ErrorKind, Index, InvalidWrite, Replication, Sizes, StoreError, Table
 from cluster.control.catalogue import require_active
+from cluster.model import index_definitions, key_schemas, table_settings
+from cluster.model.attributes import key_attributes
+from cluster.model.call import Call, no_such_table
+from cluster.model.errors import ApiError, Invalid
+from cluster.model.shapes import at_least_one, table_name
 
 _ENDPOINT_CACHE_MINUTES = 1440
 _ACCOUNT_UNITS = 80_000

@@ -4,10 +4,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.api.model.call import Call
-from cluster.api.model.errors import Invalid
-from cluster.api.model.shapes import check_shape, constraint, required, table_name
 from cluster.contract.store import Table
+from cluster.model.call import Call
+from cluster.model.errors import Invalid
+from cluster.model.shapes import check_shape, constraint, required, table_name
 
 _MAX_NAME = 255  # API reference, TimeToLiveSpecification
 

@@ -13,20 +13,6 @@ import msgspec
 
 from cluster.api.expressions import binding
 from cluster.api.expressions.projections import project
-from cluster.api.model import capacity
-from cluster.api.model.attributes import check_item, key_of, key_of_item
-from cluster.api.model.call import Call
-from cluster.api.model.errors import MEANINGS, ApiError, EmptyKey, Invalid, Unreadable
-from cluster.api.model.shapes import (
-    Shape,
-    capacity_mode,
-    check_shape,
-    checked_table_name,
-    choice,
-    constraint,
-    refuse_foreign_tables,
-    required,
-)
 from cluster.api.operations import write_reports
 from cluster.api.operations.items import refuse_too_large, updated_paths
 from cluster.contract.admission import Throttled
@@ -39,6 +25,20 @@ from cluster.contract.transactions import (
     TOO_LARGE,
     Reason,
     TransactionCancelled,
+)
+from cluster.model import capacity
+from cluster.model.attributes import check_item, key_of, key_of_item
+from cluster.model.call import Call
+from cluster.model.errors import MEANINGS, ApiError, EmptyKey, Invalid, Unreadable
+from cluster.model.shapes import (
+    Shape,
+    capacity_mode,
+    check_shape,
+    checked_table_name,
+    choice,
+    constraint,
+    refuse_foreign_tables,
+    required,
 )
 
 MAX_ACTIONS = 100

@@ -6,12 +6,12 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.api.model import capacity
-from cluster.api.model.attributes import partition_key_bytes
-from cluster.api.model.call import Call
-from cluster.api.model.shapes import choice
 from cluster.contract.store import Item, Table, WriteResult
 from cluster.indexes.entries import index_write_units
+from cluster.model import capacity
+from cluster.model.attributes import partition_key_bytes
+from cluster.model.call import Call
+from cluster.model.shapes import choice
 
 _GIGABYTE = 1024**3
 

@@ -4,12 +4,15 @@ import asyncio
 
 import typer
 
+from cluster.config.loopback import load_topology
 from fivenines.commands.foreground import make_reloader, print_progress, run_in_foreground
 from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
-from fivenines.embedded.preflight import StartupConflict, check_demo_folder
+from fivenines.config import Config
+from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
-from fivenines.practice.demo.stack import Stack, StackFailed
+from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
+from fivenines.practice.demo.wiring import resolve
 
 SERVICES_CONFIGURED_MESSAGE = (
     "fivenines.yaml names services of your own, and their figures are kept here. "
@@ -45,6 +48,11 @@ def run_demo(reloader: Reloader, command: str, *, quiet: bool) -> None:
         fail(f"fivenines {command}: {first_cause(group)}")
     except KeyboardInterrupt:
         raise typer.Exit from None
+
+
+def resolve_demo(config: Config) -> Config:
+    """Return the settings that the demo would run with."""
+    return resolve(config, load_topology(config.cluster), config.state_dir)
 
 
 def _print_welcome(stack: Stack) -> None:

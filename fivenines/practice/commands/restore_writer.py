@@ -16,11 +16,11 @@ import aiohttp
 from msgspec.structs import replace
 
 from canary.dynamodb.signature import CONTENT_TYPE, Signer
-from cluster.api.model import index_definitions, key_schemas
-from cluster.api.model.attributes import index_key_problem, key_attributes
-from cluster.api.model.capacity import write_units
 from cluster.archive.restore import Restored
 from cluster.contract.store import Index, Item, Table
+from cluster.model import index_definitions, key_schemas
+from cluster.model.attributes import index_key_problem, key_attributes
+from cluster.model.capacity import write_units
 from fivenines.commands.times import parse_time
 from fivenines_core.io.http_client import http_session
 

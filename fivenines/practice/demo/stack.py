@@ -12,22 +12,25 @@ import os
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
+from pathlib import Path
 from typing import Any
 
 import cluster.api.certificates
 from cfa.config.mitigation import Hook, ScopeKind
 from cluster.config.loopback import load_topology
 from cluster.config.topology import Topology
+from cluster.storage.format import OtherFormat, check
 from fivenines.config import Config
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded import preflight, secrets
-from fivenines.embedded.component_specs import stack_components
 from fivenines.embedded.resolved import RESOLVED, save
-from fivenines.embedded.wiring import resolve, secrets_dir
+from fivenines.embedded.used_folder import demo_problem
+from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo import control
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.mitigation import Mitigations
 from fivenines.practice.demo.supervisor import Supervisor, http_status
+from fivenines.practice.demo.wiring import resolve, stack_components
 from fivenines_core.model.listening import listener_url
 
 Progress = Callable[[str], None]
@@ -153,11 +156,11 @@ async def running_stack(config: Config, progress: Progress) -> AsyncIterator[Sta
     """
     console = listener_url(config.console.host, config.console.port)
     with preflight.lock_state_dir(config.state_dir.resolve(), console):
-        preflight.check_demo_folder(config)
+        check_demo_folder(config)
         resolved, topology = prepare(config)
         components = stack_components(resolved, topology)
         preflight.check_ports(components)
-        preflight.check_state(resolved.cluster.data_dir)
+        _check_store_format(resolved.cluster.data_dir)
         stack = _assemble(resolved, topology)
         try:
             async with control.serve_control_socket(resolved.state_dir, stack.faults, stack.mitigations, stack.state):
@@ -229,3 +232,17 @@ def _not_ready_message(supervisor: Supervisor, timeout_seconds: float) -> str:
     late = [name for name, child in supervisor.children.items() if child.ready_at is None]
     lines = [f"not ready after {timeout_seconds:g} s: {', '.join(late) or 'some cells have not answered'}"]
     return "\n".join([*lines, *map(supervisor.failure_summary, late)])
+
+
+def check_demo_folder(config: Config) -> None:
+    """Raise :class:`StartupConflict` if the state folder belongs to services of the user's own."""
+    if problem := demo_problem(config):
+        raise preflight.StartupConflict(problem)
+
+
+def _check_store_format(data_dir: Path) -> None:
+    """Raise :class:`StartupConflict` if the store's files have another format version."""
+    try:
+        check(data_dir)
+    except OtherFormat as error:
+        raise preflight.StartupConflict(str(error)) from error

@@ -11,14 +11,14 @@ from fivenines.config import Config
 from fivenines.config.changes import RESTART_ONLY_KEYS
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.component_runner import ComponentRunner, ReloadRejected
-from fivenines.embedded.component_specs import ComponentSpec, stack_components
-from fivenines.embedded.part import PARTS_FOLDER, RELOAD_REJECTED_FILE
+from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.reload_socket import ReloadRequest, find_reload_sockets, send_reload_request
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save
-from fivenines.embedded.wiring import resolve
+from fivenines.practice.demo.part import PARTS_FOLDER, RELOAD_REJECTED_FILE
 from fivenines.practice.demo.stack import READY_TIMEOUT_SECONDS, Progress, Stack, running_regions, with_default_hooks
 from fivenines.practice.demo.supervisor import READY_POLL_SECONDS, http_status
+from fivenines.practice.demo.wiring import resolve, stack_components
 
 HOLDER = "reload"
 """The name under which a reload tells the supervisor to keep a process down."""

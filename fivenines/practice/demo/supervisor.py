@@ -20,7 +20,7 @@ from pathlib import Path
 import aiohttp
 
 from fivenines.embedded.component_specs import ComponentSpec
-from fivenines.embedded.log_errors import last_errors
+from fivenines.practice.demo.log_errors import last_errors
 from fivenines_core.io.http_client import http_session
 
 logger = logging.getLogger("fivenines")
@@ -77,7 +77,7 @@ class Supervisor:
         if self._stopping or child.running or child.holders:
             return
         # -P: a collector.py or canary.py in the current folder must not replace our package.
-        arguments = ["-P", "-m", "fivenines.embedded.part", child.spec.kind, "--config", str(self._config_file)]
+        arguments = ["-P", "-m", "fivenines.practice.demo.part", child.spec.kind, "--config", str(self._config_file)]
         arguments += ["--parent-pipe", str(self._pipe_read)]
         if child.spec.zone:
             arguments += ["--zone", child.spec.zone]

@@ -10,7 +10,7 @@ import time
 from typing import Any
 
 from fivenines.clients.alarm_engine import EngineUnreachable
-from fivenines.embedded.global_canaries import SERVICES, canary_table_name
+from fivenines.practice.demo.global_canaries import SERVICES, canary_table_name
 from fivenines.practice.drills.environment import DrillEnvironment
 from fivenines.practice.drills.region_loss import NEEDS_REGIONS, RegionLoss, summarize_scrub
 from fivenines.practice.drills.replication_health import find_incomplete_groups

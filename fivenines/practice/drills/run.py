@@ -17,9 +17,10 @@ from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded import secrets
-from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir, with_read_token
+from fivenines.embedded.wiring import secrets_dir, with_read_token
 from fivenines.practice.demo.control import ControlClient, NotRunning
 from fivenines.practice.demo.stack import running_regions
+from fivenines.practice.demo.wiring import ACCESS_KEY_ID
 from fivenines.practice.demo.zone_states import ZoneAdminClient, admin_headers
 from fivenines.practice.drills.environment import DrillEnvironment, FaultInjector
 from fivenines.practice.drills.pipeline import DeploymentPipeline

@@ -26,10 +26,11 @@ from cluster.api import certificates
 from cluster.config.topology import Address, Router, Topology, build
 from fivenines.config import Config
 from fivenines.embedded import secrets
-from fivenines.embedded.wiring import ACCESS_KEY_ID, resolve, secrets_dir
+from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.mitigation import MitigationRefused, Mitigations, Order
 from fivenines.practice.demo.stack import with_default_hooks
+from fivenines.practice.demo.wiring import ACCESS_KEY_ID, resolve
 from fivenines.practice.demo.zone_states import scrub_verdict
 from fivenines.practice.drills.environment import DrillEnvironment
 from fivenines.practice.drills.figures import MetricsByServer

@@ -8,8 +8,8 @@ from zlib import crc32
 import boto3
 import pytest
 
-from cluster.api.model.attributes import MAX_DEPTH
 from cluster.contract.store import ErrorKind, StoreError, Via
+from cluster.model.attributes import MAX_DEPTH
 from tests.cluster.api.client_errors import message, refusal
 from tests.cluster.api.front_world import create, serving
 

@@ -7,9 +7,9 @@ import botocore.config
 import pytest
 
 from cluster.api.catalogue import OPERATIONS, TARGET_PREFIX, unknown_operation
-from cluster.api.model.throttles import throttle_error
 from cluster.contract.admission import Cause, Throttled
 from cluster.contract.store import ErrorKind, StoreError
+from cluster.model.throttles import throttle_error
 from tests.cluster.api.client_errors import message, refusal
 from tests.cluster.api.front_world import create, serving
 from tests.cluster.api.replicated_store import url  # noqa: F401 (a fixture)

@@ -9,9 +9,9 @@ from botocore.credentials import Credentials
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Outcome, by_status
 from cluster.api.signature import Keyring, canonical_request
 from cluster.contract.store import ErrorKind
+from cluster.model.errors import KINDS, MEANINGS, ApiError, Outcome, by_status
 
 
 def signed(body=b"{}", *, region="eu-north-1", secret="s", service="dynamodb", **headers):

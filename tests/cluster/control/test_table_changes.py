@@ -6,11 +6,11 @@ import time
 import pytest
 from msgspec.structs import replace
 
-from cluster.api.model.table_settings import with_option
 from cluster.config.topology import key_hash
 from cluster.contract.messages import MembersAre
 from cluster.contract.store import ConditionFailed, Index, InvalidWrite, KeyAttribute, StoreError, WriteRequest
 from cluster.control import catalogue
+from cluster.model.table_settings import with_option
 from cluster.node import counting, expiry
 from cluster.replica.group import HostedGroup
 from tests.cluster.control.creation_support import NEW, after

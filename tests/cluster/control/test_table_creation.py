@@ -5,10 +5,10 @@ import asyncio
 import msgspec
 import pytest
 
-from cluster.api.model.errors import KINDS
 from cluster.contract.messages import MembersAre
 from cluster.contract.store import StoreError
 from cluster.control import catalogue
+from cluster.model.errors import KINDS
 from tests.cluster.control.creation_support import NEW, after
 from tests.cluster.storage.storage_world import table
 

@@ -13,12 +13,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster.api.model.attributes import key_of_item
-from cluster.api.model.numbers import sortable
 from cluster.archive.directory import DirectoryStore
 from cluster.archive.restore import read_table
 from cluster.config.topology import key_hash
 from cluster.contract.store import Bounds, ItemKey, KeyAttribute, WriteRequest
+from cluster.model.attributes import key_of_item
+from cluster.model.numbers import sortable
 from cluster.storage.format import check
 from cluster.storage.number_order import INDEX
 from cluster.storage.table import ItemTable

@@ -19,7 +19,8 @@ from fivenines.config.assignments import assignment_for
 from fivenines.config.check_names import check_settings, keep_check_names
 from fivenines.config.origin import Purpose
 from fivenines.embedded.resolved import RESOLVED, save
-from fivenines.embedded.wiring import resolve, resolve_monitoring
+from fivenines.embedded.wiring import resolve_monitoring
+from fivenines.practice.demo.wiring import resolve
 from fivenines_core.wire.assignment import Assignment
 
 

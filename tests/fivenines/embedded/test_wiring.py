@@ -8,8 +8,8 @@ import pytest
 from canary.schedule.plan import groups
 from cluster.config.topology import build
 from fivenines.config import Config, parse
-from fivenines.embedded.component_specs import stack_components
-from fivenines.embedded.wiring import resolve, resolve_monitoring
+from fivenines.embedded.wiring import resolve_monitoring
+from fivenines.practice.demo.wiring import resolve, stack_components
 
 
 def resolved(text: str = "") -> Config:

@@ -18,9 +18,8 @@ from cluster.faults.fault import Fault
 from fivenines.cli import app
 from fivenines.config import parse
 from fivenines.config.regions import region_configs
-from fivenines.embedded.component_specs import stack_components
-from fivenines.embedded.wiring import resolve
 from fivenines.practice.demo.fault_routing import plan_fault
+from fivenines.practice.demo.wiring import resolve, stack_components
 from fivenines.practice.drills.region_loss import RegionLoss, summarize_scrub
 from fivenines.practice.drills.scenario import for_region
 from fivenines.practice.drills.start import builtin_names, load_builtin

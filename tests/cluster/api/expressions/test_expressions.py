@@ -8,8 +8,8 @@ from cluster.api.expressions import binding
 from cluster.api.expressions.evaluation import evaluate
 from cluster.api.expressions.keys import after_prefix, query_of
 from cluster.api.expressions.projections import project
-from cluster.api.model.errors import Invalid
 from cluster.contract.store import Bounds, ConditionFailed, InvalidWrite, KeyAttribute, Table, WriteRequest
+from cluster.model.errors import Invalid
 
 TABLE = Table(
     name="t", id="1", hash_key=KeyAttribute("pk", "S"), range_key=KeyAttribute("sk", "S"), partitions=(), created_at=0.0

@@ -9,10 +9,10 @@ from cluster.config import ClusterConfig
 from cluster.config.topology import build
 from collector.config import CollectorConfig
 from fivenines.config import Config
-from fivenines.embedded.component_specs import stack_components
-from fivenines.embedded.log_errors import last_errors
+from fivenines.practice.demo.log_errors import last_errors
 from fivenines.practice.demo.stack import Stack, StackFailed
 from fivenines.practice.demo.supervisor import Supervisor
+from fivenines.practice.demo.wiring import stack_components
 from tests.ports import free_port
 
 

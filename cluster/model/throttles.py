@@ -3,8 +3,8 @@
 Source: botocore's service-2.json, where only ThrottlingException spells its list of reasons with a small letter.
 """
 
-from cluster.api.model.errors import ApiError
 from cluster.contract.admission import Cause, Throttled
+from cluster.model.errors import ApiError
 
 _MAXIMUM = "Throughput exceeds the maximum OnDemandThroughput configured on table or index"
 _INDEX = (

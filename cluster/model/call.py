@@ -4,9 +4,9 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 
-from cluster.api.model.errors import ApiError
 from cluster.contract.admission import Throttled
 from cluster.contract.store import ErrorKind, Store, StoreError, Table, Via
+from cluster.model.errors import ApiError
 
 _NOBODY = Via()
 

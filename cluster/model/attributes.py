@@ -8,9 +8,9 @@ from base64 import b64encode
 from collections.abc import Callable
 from typing import Any
 
-from cluster.api.model import numbers
-from cluster.api.model.errors import EmptyKey, Invalid, Unreadable
 from cluster.contract.store import Index, Item, ItemKey, KeyAttribute, Table
+from cluster.model import numbers
+from cluster.model.errors import EmptyKey, Invalid, Unreadable
 
 MAX_DEPTH = 32
 MAX_PARTITION_KEY_BYTES = 2048

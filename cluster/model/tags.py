@@ -6,8 +6,8 @@ Sources: DynamoDB's API reference, Tag; its developer guide, "Tagging restrictio
 import re
 from typing import Any
 
-from cluster.api.model.errors import Invalid, Unreadable
-from cluster.api.model.shapes import check_shape, required
+from cluster.model.errors import Invalid, Unreadable
+from cluster.model.shapes import check_shape, required
 
 Tags = tuple[tuple[str, str], ...]
 """Keys and values, sorted by key."""

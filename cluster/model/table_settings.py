@@ -7,11 +7,11 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.api.model import tags
-from cluster.api.model.call import Call
-from cluster.api.model.errors import Invalid
-from cluster.api.model.shapes import Shape, check_shape, choice, constraint
 from cluster.contract.store import Index, Table, TableOptions
+from cluster.model import tags
+from cluster.model.call import Call
+from cluster.model.errors import Invalid
+from cluster.model.shapes import Shape, check_shape, choice, constraint
 
 SHAPE: Shape = {
     "ProvisionedThroughput": dict,

@@ -8,11 +8,11 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.api.model import key_schemas
-from cluster.api.model.errors import ApiError, Invalid, Unreadable
-from cluster.api.model.shapes import Shape, check_shape, checked_name, choice, constraint, required
-from cluster.api.model.table_settings import NO_LIMIT, UNITS, given_units, throughput, warm_units
 from cluster.contract.store import Index, Table
+from cluster.model import key_schemas
+from cluster.model.errors import ApiError, Invalid, Unreadable
+from cluster.model.shapes import Shape, check_shape, checked_name, choice, constraint, required
+from cluster.model.table_settings import NO_LIMIT, UNITS, given_units, throughput, warm_units
 
 GLOBAL, LOCAL, UPDATES = "GlobalSecondaryIndexes", "LocalSecondaryIndexes", "GlobalSecondaryIndexUpdates"
 _MAX_INDEXES = {GLOBAL: 20, LOCAL: 5}

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
-from cluster.api.model.errors import Invalid
-from cluster.api.model.shapes import BrokenConstraint, Shape, constraint
+from cluster.model.errors import Invalid
+from cluster.model.shapes import BrokenConstraint, Shape, constraint
 
 _MAX_COMPLAINTS = 10
 _MAX_ELEMENTS = 100

@@ -7,10 +7,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster.api.expressions import values
-from cluster.api.model import capacity, numbers
-from cluster.api.model.attributes import check_item, check_value, key_of, key_of_item
-from cluster.api.model.errors import Invalid, Unreadable
 from cluster.contract.store import ItemKey, KeyAttribute, Table
+from cluster.model import capacity, numbers
+from cluster.model.attributes import check_item, check_value, key_of, key_of_item
+from cluster.model.errors import Invalid, Unreadable
 from cluster.storage.number_order import rank
 
 _DIGITS = st.integers(min_value=-(10**38) + 1, max_value=10**38 - 1)

@@ -4,8 +4,8 @@ import json
 import re
 from typing import Any
 
-from cluster.api.model.attributes import json_kind
-from cluster.api.model.errors import Invalid, Unreadable
+from cluster.model.attributes import json_kind
+from cluster.model.errors import Invalid, Unreadable
 
 Shape = dict[str, type]
 """Field → the Python type of its JSON value."""

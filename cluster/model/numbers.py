@@ -3,7 +3,7 @@
 import re
 from decimal import Context, Decimal
 
-from cluster.api.model.errors import Invalid
+from cluster.model.errors import Invalid
 
 MAX_DIGITS = 38
 MAX_EXPONENT = 125

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from typing import Any
 
-from cluster.api.model.attributes import key_attributes
-from cluster.api.model.errors import Invalid, Unreadable
-from cluster.api.model.shapes import constraint, required
 from cluster.contract.store import KeyAttribute, Table
+from cluster.model.attributes import key_attributes
+from cluster.model.errors import Invalid, Unreadable
+from cluster.model.shapes import constraint, required
 
 Keys = tuple[KeyAttribute, ...]
 

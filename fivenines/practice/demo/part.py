@@ -1,7 +1,7 @@
 """Run one component (a "part"), such as the collector or one zone's canaries, in this process (shell).
 
-The supervisor starts it as ``python -m fivenines.embedded.part canary --zone az1 --config FILE``. It runs until it gets
-SIGINT or SIGTERM, or until the supervisor exits. The command line uses the same functions.
+The supervisor starts it as ``python -m fivenines.practice.demo.part canary --zone az1 --config FILE``. It runs until it gets
+SIGINT or SIGTERM, or until the supervisor exits.
 """
 
 import argparse
@@ -11,66 +11,23 @@ import sys
 from collections.abc import Awaitable
 from pathlib import Path
 
-from prometheus_client import CollectorRegistry, disable_created_metrics
+from prometheus_client import disable_created_metrics
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.component_runner import last_reload_gauge
 from fivenines.embedded.config_files import check_problems
+from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
-from fivenines.embedded.removed import with_removed
 from fivenines.embedded.resolved import RESOLVED, saved_variables
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
 from fivenines_core.io.optional_output import make_output_optional
-from fivenines_core.io.process_metrics import PROCESS
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
 """A file of this name exists in ``state_dir`` as long as the supervisor's latest reload was rejected."""
 PARTS_FOLDER = "parts"
 """The folder in ``state_dir`` for the canaries' reload sockets, which only the supervisor uses."""
-
-
-def component_coroutine(
-    kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None, live: LiveConfig | None = None
-) -> Awaitable[None]:
-    """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs.
-
-    A canary takes its settings from ``live``, if that is given.
-    """
-    zone_name = zone or ""
-    match kind:
-        case "zone":
-            from cluster.process import run as run_zone  # noqa: PLC0415
-
-            return run_zone(config.cluster, zone_name, ready)
-        case "dns":
-            from cluster.dns.server import run as run_dns  # noqa: PLC0415
-
-            return run_dns(config.cluster, ready)
-        case "canary":
-            from canary.running.process import run as run_canary  # noqa: PLC0415
-
-            return run_canary(live or config.canary, zone_name, ready)
-        case "collector":
-            from collector.process import run as run_collector  # noqa: PLC0415
-
-            return run_collector(config.collector, ready)
-        case "cfa":
-            from cfa.process import run as run_cfa  # noqa: PLC0415
-
-            return run_cfa(with_removed(config), ready)
-        case "console":
-            from dashboards.console.app import run as run_console  # noqa: PLC0415
-
-            registry = CollectorRegistry()
-            registry.register(PROCESS)
-            return run_console(config.console, ready, registry)
-        case "traffic":
-            from fivenines.practice.demo.traffic import run as run_traffic  # noqa: PLC0415
-
-            return run_traffic(config.traffic)
-    raise ValueError(f"no part '{kind}'; there is: {', '.join(KINDS)}")
 
 
 async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, state_dir: Path, name: str) -> None:
@@ -94,12 +51,18 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
         await canary
 
 
+def _traffic(config: Config) -> Awaitable[None]:
+    from fivenines.practice.demo.traffic import run as run_traffic  # noqa: PLC0415
+
+    return run_traffic(config.traffic)
+
+
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:
     """Run a component in this process until it is stopped."""
 
     def make_coroutine() -> Awaitable[None]:
         live = LiveConfig(config.canary)
-        coroutine = component_coroutine(kind, config, zone, live=live)
+        coroutine = _traffic(config) if kind == "traffic" else component_coroutine(kind, config, zone, live=live)
         tune_gc()
         if kind == "canary":
             return _updated_by_supervisor(coroutine, live, config.state_dir, f"canary-{zone}")
@@ -111,7 +74,7 @@ def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None =
 
 
 def main() -> int:
-    """Parse the arguments of ``python -m fivenines.embedded.part`` and run the component."""
+    """Parse the arguments of ``python -m fivenines.practice.demo.part`` and run the component."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kind", choices=KINDS)
     parser.add_argument("--zone")

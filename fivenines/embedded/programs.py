@@ -1,0 +1,49 @@
+"""Find the program of each kind of component (shell)."""
+
+import asyncio
+from collections.abc import Awaitable
+
+from prometheus_client import CollectorRegistry
+
+from canary.running.live_config import LiveConfig
+from fivenines.config import Config
+from fivenines.embedded.removed import with_removed
+from fivenines_core.io.process_metrics import PROCESS
+
+
+def component_coroutine(
+    kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None, live: LiveConfig | None = None
+) -> Awaitable[None]:
+    """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs.
+
+    A canary takes its settings from ``live``, if that is given.
+    """
+    zone_name = zone or ""
+    match kind:
+        case "zone":
+            from cluster.process import run as run_zone  # noqa: PLC0415
+
+            return run_zone(config.cluster, zone_name, ready)
+        case "dns":
+            from cluster.dns.server import run as run_dns  # noqa: PLC0415
+
+            return run_dns(config.cluster, ready)
+        case "canary":
+            from canary.running.process import run as run_canary  # noqa: PLC0415
+
+            return run_canary(live or config.canary, zone_name, ready)
+        case "collector":
+            from collector.process import run as run_collector  # noqa: PLC0415
+
+            return run_collector(config.collector, ready)
+        case "cfa":
+            from cfa.process import run as run_cfa  # noqa: PLC0415
+
+            return run_cfa(with_removed(config), ready)
+        case "console":
+            from dashboards.console.app import run as run_console  # noqa: PLC0415
+
+            registry = CollectorRegistry()
+            registry.register(PROCESS)
+            return run_console(config.console, ready, registry)
+    raise ValueError(f"no component '{kind}'")

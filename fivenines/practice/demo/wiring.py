@@ -1,0 +1,154 @@
+"""Point the monitoring components at the bundled store, and list the components of the whole stack (pure)."""
+
+from pathlib import Path
+from typing import Any
+
+from canary.config import CanaryConfig, EndpointConfig, PathHop
+from canary.schedule.plan import quick_cells
+from cluster.config import ClusterConfig, Credential
+from cluster.config.topology import Topology
+from collector.config.customers import CustomersConfig
+from collector.config.scrape import ScrapeTarget
+from fivenines.config import Config, TrafficConfig
+from fivenines.config.regions import CSM_PORT, console_urls, is_witness
+from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
+from fivenines.embedded.wiring import fill_defaults, resolve_monitoring, secrets_dir
+from fivenines.practice.demo import global_canaries
+from fivenines_core.model.listening import ListenAddress, listener_url
+
+ACCESS_KEY_ID = "fivenines"
+"""The access key of the bundled store; its secret is in ``<state_dir>/secrets/store_key``."""
+FRESH_CADENCE_SECONDS = 6.0
+"""The interval between probes that open a new connection; it is longer than usual to save CPU.
+
+One machine pays for both ends of every TLS handshake, and needs headroom for the extra probes during an outage. With
+three frequent operations, each host still opens a connection to each endpoint every two seconds.
+"""
+
+
+def store_config(config: Config, state_dir: Path) -> ClusterConfig:
+    """Return the ``cluster`` section with the paths for data, certificates and secrets filled in."""
+    secrets = secrets_dir(state_dir)
+    filled: dict[str, Any] = {
+        "data_dir": state_dir / "cluster",
+        "certificates_dir": state_dir / "certificates",
+        "admin_token_file": secrets / "admin_token",
+        "transport_token_file": secrets / "transport_token",
+        "credentials": (Credential(access_key_id=ACCESS_KEY_ID, secret_access_key_file=secrets / "store_key"),),
+    }
+    return fill_defaults(config.cluster, filled).model_copy(update={"tables": global_canaries.tables(config.cluster)})
+
+
+def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
+    """Resolve the configuration of the stack with the bundled store from its topology, keeping the user's settings."""
+    cluster = store_config(config, state_dir)
+    canary = _canary_config(config, topology, state_dir)
+    collector = fill_defaults(config.collector, {"scrape": _scrape_targets(topology)})
+    collector = collector.model_copy(update={"customers": _customers_config(config, topology)})
+    # Wait for first results only from the bundled store. A user's endpoint may be down, and the alarm engine must start
+    # anyway to report that.
+    required_cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
+    cfa_values = {
+        "region": cluster.region,
+        "zones": cluster.zones,
+        "endpoints": cluster.endpoints,
+        "endpoint_via": {} if config.canary.endpoints else global_canaries.underlying_endpoints(cluster),
+        "matrix_cells": required_cells,
+        "sla": "dynamodb",
+    }
+    configured = config.cfa.objectives
+    objectives = configured.model_copy(update={"tables": global_canaries.objectives(cluster) | configured.tables})
+    cfa = fill_defaults(config.cfa, cfa_values).model_copy(update={"objectives": objectives})
+    regions = {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
+    console = fill_defaults(config.console, {"show_drills": True, **regions})
+    sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
+    resolved = resolve_monitoring(config.model_copy(update=sections), state_dir)
+    return resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)})
+
+
+def _traffic_config(config: Config, topology: Topology) -> TrafficConfig:
+    secrets, collector = secrets_dir(config.state_dir), config.collector
+    return fill_defaults(
+        config.traffic,
+        {
+            "routers": tuple(f"http://{router.http[config.cluster.endpoints[0]]}" for router in topology.routers),
+            "secret_access_key_file": secrets / "store_key",
+            "admin_token_file": secrets / "admin_token",
+            "csm_host": collector.customers.csm_host,
+            "csm_port": collector.customers.csm_port,
+            "collector": listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file)),
+            "collector_token_file": collector.token_file,
+        },
+    )
+
+
+def _canary_config(config: Config, topology: Topology, state_dir: Path) -> CanaryConfig:
+    """Return the ``canary`` section, using the bundled name server only for the bundled store's domain."""
+    canary = fill_defaults(config.canary, _canary_values(config, topology, state_dir))
+    domain_resolvers = {config.cluster.domain: str(topology.dns), **canary.domain_resolvers}
+    endpoints = config.canary.endpoints or tuple(  # joined locations cannot reach the bundled store
+        endpoint.model_copy(update={"locations": canary.zones}) for endpoint in canary.endpoints
+    )
+    return canary.model_copy(update={"domain_resolvers": domain_resolvers, "endpoints": endpoints})
+
+
+def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[str, Any]:
+    """Return the ``canary`` settings for probing the bundled store: its endpoints, routers, CA and key."""
+    cluster, secrets = config.cluster, secrets_dir(state_dir)
+    port = 0 if topology.single else cluster.https_port
+    hops = tuple(
+        PathHop(address=str(router.https), router=router.name, zone=router.zone) for router in topology.routers
+    )
+    regional = [EndpointConfig(name=name, host=host, port=port) for name, host in topology.endpoint_hosts.items()]
+    canary_table = next((table for table in cluster.tables if table.name == config.canary.table), None)
+    uses_defaults = not config.canary.endpoints and config.canary.cadence_seconds == CanaryConfig().cadence_seconds
+    return {
+        "fresh_cadence_seconds": FRESH_CADENCE_SECONDS if uses_defaults else None,
+        "region": cluster.region,
+        "zones": cluster.zones,
+        "endpoints": (*regional, *global_canaries.endpoints(cluster, regional[0])),
+        "ca_file": state_dir / "certificates" / "ca.pem",
+        "partitions": canary_table.partitions if canary_table else cluster.default_partitions,
+        "path_hops": hops,
+        "secret_access_key_file": secrets / "store_key",
+        "admin_ports": {zone: 8091 + index for index, zone in enumerate(cluster.zones)},
+    }
+
+
+def _customers_config(config: Config, topology: Topology) -> CustomersConfig:
+    """Listen for SDK events on the SDKs' default port, and map the store's addresses to endpoint names."""
+    endpoints = {str(address): name for router in topology.routers for name, address in router.http.items()}
+    endpoints |= {host: name for name, host in topology.endpoint_hosts.items()}
+    return fill_defaults(config.collector.customers, {"csm_port": CSM_PORT, "endpoints": endpoints})
+
+
+def _scrape_targets(topology: Topology) -> tuple[ScrapeTarget, ...]:
+    routers = (ScrapeTarget(name=r.name, zone=r.zone, role="router", url=r.metrics_url) for r in topology.routers)
+    nodes = (ScrapeTarget(name=n.name, zone=n.zone, role="node", url=n.metrics_url) for n in topology.nodes)
+    return (*routers, *nodes)
+
+
+def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec, ...]:
+    """Return every component of the stack: the store, the monitoring components and the sample traffic.
+
+    A witness region only votes in replication, so it runs nothing but the store's zones.
+    """
+    zones = tuple(_zone_component(topology, index) for index in range(len(topology.zones)))
+    if is_witness(config):
+        return zones
+    dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
+    traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
+    return (
+        dns,
+        *zones,
+        *monitoring_components(config),
+        ComponentSpec("traffic", "traffic", None, f"{listener_url(*traffic)}/ready", 1, (traffic,)),
+    )
+
+
+def _zone_component(topology: Topology, index: int) -> ComponentSpec:
+    zone = topology.zones[index]
+    listens = [zone.transport, zone.admin, *(node.metrics for node in zone.nodes)]
+    for router in zone.routers:
+        listens += [router.https, *router.http.values()]
+    return ComponentSpec(f"zone-{zone.name}", "zone", zone.name, f"http://{zone.admin}/ready", 0, tuple(listens))
