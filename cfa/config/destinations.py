@@ -254,7 +254,9 @@ class Destination(Access):
     @field_validator("url")
     @classmethod
     def _check_url(cls, url: str, info: ValidationInfo) -> str:
-        is_http = url and not url.startswith(("file://", "/", ".")) and info.data.get("kind") != "apprise"
+        traits = KINDS.get(info.data.get("kind", ""))
+        has_own_schemes = traits and traits.address and not traits.is_http
+        is_http = url and not url.startswith(("file://", "/", ".")) and not has_own_schemes
         return checked_url(url) if is_http else url
 
     @model_validator(mode="after")

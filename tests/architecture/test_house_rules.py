@@ -174,6 +174,18 @@ def test_two_folders_never_import_each_other() -> None:
 
 
 @pytest.mark.slow
+def test_two_folders_never_import_each_other_through_their_subfolders() -> None:
+    """Each import counts for the two folders at which its paths part."""
+    siblings: dict[tuple[str, str], list[str]] = {}
+    for (here, there), lines in folder_imports().items():
+        paths = here.split("/"), there.split("/")
+        depth = next((n for n, (a, b) in enumerate(zip(*paths, strict=False), 1) if a != b), None)
+        if depth:
+            siblings.setdefault(tuple("/".join(path[:depth]) for path in paths), []).extend(lines)
+    assert {pair: lines for pair, lines in siblings.items() if pair[::-1] in siblings} == {}
+
+
+@pytest.mark.slow
 def test_modules_never_import_each_other() -> None:
     """No import cycle exists, not even for type checking only."""
     modules = {module_name(path): imported(tree) for path, tree in trees().items()}
