@@ -1,7 +1,7 @@
 """Entry point of the alarm engine process: :func:`build` wires its components, :func:`run` serves them (shell).
 
-The main loop evaluates the feed, the collector's ordered stream of results. Notification delivery, mitigation, fire
-drills and scheduled reports run beside it as background tasks.
+The main loop evaluates the feed, the collector's ordered stream of results. Notification delivery and the optional
+features (:mod:`cfa.features`) run beside it as background tasks.
 """
 
 import asyncio
@@ -12,31 +12,24 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from cfa.api.history import HistoryApi
 from cfa.api.metrics import CfaMetrics
-from cfa.api.reports import ReportsApi
 from cfa.api.routes import Api, build_access
-from cfa.api.tables import TablesApi
-from cfa.bulk.runner import CounterPipeline
-from cfa.bulk.source import CountersSource
 from cfa.config import CfaConfig
 from cfa.config.destinations import destinations_by_name
 from cfa.delivery.build import build_destinations, build_pacers
 from cfa.delivery.commit import Committer
 from cfa.delivery.destinations.port import DestinationClient
 from cfa.delivery.dispatch import DeliveryMonitor
-from cfa.delivery.fire_drill_runner import FireDrillRunner
 from cfa.delivery.heartbeat import HeartbeatSender
 from cfa.delivery.metrics import DeliveryMetrics
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes
-from cfa.deployments.mitigation import hooks
-from cfa.deployments.mitigation.mitigator import CallHook, Journal, Mitigator
 from cfa.engine.background import BackgroundTasks, Work
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
@@ -44,15 +37,12 @@ from cfa.engine.faults import FaultReporter
 from cfa.engine.rebuild import StatisticsRebuilder
 from cfa.engine.retention import delete_expired_periodically
 from cfa.engine.troubles import TroubleMonitor
+from cfa.features import Features
 from cfa.feeds.collector_client import CollectorClient
-from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed
-from cfa.incidents.actions import OperatorAction
 from cfa.incidents.notification import LOG
 from cfa.people.links import LinkSigner
-from cfa.reports.weekly import ScheduledReports
 from cfa.services.live import LiveUptime
-from cfa.standby.pair import PairMember
 from cfa.state.database import StateStore
 from cfa.state.renamed_rows import rename_stored_services
 from fivenines_core.io.client_tls import collector_tls
@@ -62,6 +52,10 @@ from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import listener_url
+
+if TYPE_CHECKING:
+    from cfa.deployments.mitigation.mitigator import CallHook
+    from cfa.standby.pair import PairMember
 
 logger = logging.getLogger("cfa")
 
@@ -76,6 +70,8 @@ async def open_feed(config: CfaConfig, store: StateStore, stack: AsyncExitStack)
     merge_order = await store.run(store.merge_order)
     if len(config.feed_urls) == 1 and not merge_order:
         return clients[config.feed_urls[0]]
+    from cfa.feeds.merged_feed import MergedFeed  # noqa: PLC0415
+
     merged = MergedFeed(clients, merge_order)
     stack.push_async_callback(merged.close)
     return merged
@@ -115,7 +111,7 @@ class Ports:
     collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = open_feed
     destinations: Callable[[CfaConfig], Sequence[DestinationClient]] = build_destinations
     troubles: Callable[[Engine, StateStore, Committer, AsyncExitStack], dict[str, Work]] = look_after_engine
-    call_hook: CallHook = hooks.call
+    call_hook: "CallHook | None" = None
     clock: Callable[[], float] = time.time
     monotonic: Callable[[], float] = time.monotonic
 
@@ -127,7 +123,7 @@ class AlarmEngine:
     engine: Engine
     api: Api
     app: web.Application
-    mitigator: Mitigator
+    features: Features
     background: BackgroundTasks
     jobs: dict[str, Work]
 
@@ -152,13 +148,15 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
         if config.pair is None:
             await run_active()
         else:
+            from cfa.standby.pair import PairMember  # noqa: PLC0415
+
             await store.run(store.track_changes)
             tls = collector_tls(config.collector_tls, *config.feed_urls)
             await PairMember(config, store, tls, build_access(config)).run(run_active, ready)
 
 
 async def _run_active(
-    config: CfaConfig, store: StateStore, ports: Ports, ready: asyncio.Event | None, pair: PairMember | None = None
+    config: CfaConfig, store: StateStore, ports: Ports, ready: asyncio.Event | None, pair: "PairMember | None" = None
 ) -> None:
     async with build(config, store, ports, pair) as alarm_engine, listening(alarm_engine.app, config.host, config.port):
         logger.info("judging on %s from entry %d", listener_url(config.host, config.port), alarm_engine.engine.cursor)
@@ -169,7 +167,7 @@ async def _run_active(
 
 @asynccontextmanager
 async def build(
-    config: CfaConfig, store: StateStore, ports: Ports, pair: PairMember | None = None
+    config: CfaConfig, store: StateStore, ports: Ports, pair: "PairMember | None" = None
 ) -> AsyncIterator[AlarmEngine]:
     """Build the alarm engine from stored state. ``pair`` is given if the engine is part of an active/standby pair."""
     async with AsyncExitStack() as stack:
@@ -187,34 +185,33 @@ async def build(
         committer, engine.committer.wake = engine.committer, outbox.wake
         monitor = DeliveryMonitor(config, store, outbox, committer, clock=ports.clock)
         heartbeat = _build_heartbeat(config, engine, lambda: store.is_in_memory and outbox.names == (LOG,))
-        drills = FireDrillRunner(config.fire_drill, config.region, store, committer, clock=ports.clock)
         metrics = CfaMetrics(engine, outbox)
         delivery_metrics = DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None)
-        registry = _build_registry(PROCESS, metrics, delivery_metrics, background, drills)
+        registry = _build_registry(PROCESS, metrics, delivery_metrics, background)
 
         def internal_status() -> dict[str, Any]:
             liveness = {"heartbeat": heartbeat and heartbeat.view(), "pair": pair and pair.view()}
-            delivery = {**monitor.view, **liveness, "fire_drill": drills.view()}
+            delivery = {**monitor.view, **liveness, "fire_drill": features.fire_drill_view()}
             return {"delivery": delivery, "tasks": background.view()}
 
         uptime = _open_uptime(engine, store, stack)
         api = Api(engine, store, metrics, registry, internal_status=internal_status, uptime=uptime)
-        mitigator = _build_mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
-        app = _build_application(config, engine, api, mitigator)
-        drills.add_routes(app.router)
-        ReportsApi(config, store, uptime, ports.clock).add_routes(app.router)
+        app = _build_application(config, engine, api)
+        features = Features(
+            engine, store, uptime, registry, api.services.catalogue.store, ports.clock, permit, ports.call_hook
+        )
+        features.add_routes(app.router)
         if pair is not None:
             _wire_pair(pair, engine, app, registry)
-        jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run, "mitigator": mitigator.run}
-        jobs |= {"tickets": partial(background.report_failures, committer), "fire-drills": drills.run}
+        jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run}
+        jobs["tickets"] = partial(background.report_failures, committer)
         jobs |= ports.troubles(engine, store, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, store, ports.clock)
-        jobs["weekly-report"] = ScheduledReports(config, store, uptime.record, ports.clock, permit).run
-        jobs |= await _wire_counters(config, store, stack, engine, (app.router, registry))
+        jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)
             jobs["heartbeat"] = heartbeat.run
-        yield AlarmEngine(engine, api, app, mitigator, background, jobs)
+        yield AlarmEngine(engine, api, app, features, background, jobs)
 
 
 async def _build_signer(config: CfaConfig, store: StateStore) -> LinkSigner:
@@ -228,34 +225,6 @@ def _open_uptime(engine: Engine, store: StateStore, stack: AsyncExitStack) -> Li
     return uptime
 
 
-async def _wire_counters(
-    config: CfaConfig,
-    store: StateStore,
-    stack: AsyncExitStack,
-    engine: Engine,
-    wiring: tuple[web.UrlDispatcher, CollectorRegistry],
-) -> dict[str, Work]:
-    """Start the separate pipeline for per-table request counters, if configured, and return its background task.
-
-    The API's queries about tables go to that pipeline if it exists, and otherwise to the main evaluator.
-    """
-    url, (router, registry) = config.counters_feed, wiring
-    if url is None:
-        TablesApi(lambda: engine.evaluator.require_counters().counter_set).add_routes(router)
-        return {}
-    collector = CollectorClient(url, config.collector_token_file, collector_tls(config.collector_tls, url))
-    stack.push_async_callback(collector.close)
-    settings = (config.region, engine.evaluator.statistics.objective, config.false_pages_each, config.table_groups)
-    pipeline = await CounterPipeline.open(
-        config.data_dir / "tables", store, CountersSource(collector), settings, engine.committer
-    )
-    TablesApi(lambda: pipeline.counter_set, pipeline.lock).add_routes(router)
-    registry.register(pipeline.metrics)
-    engine.is_counter_quiet = lambda incident: pipeline.incidents.is_quiet(incident)  # noqa: PLW0108 -- a restart replaces it
-    engine.counter_incidents, engine.on_action = pipeline.open_incidents, pipeline.apply_actions
-    return {"tables": pipeline.run_from_checkpoint}
-
-
 def _build_heartbeat(config: CfaConfig, engine: Engine, is_mute: Callable[[], bool]) -> HeartbeatSender | None:
     """Build the heartbeat, which promises that an outage would be noticed and that its page could go somewhere."""
     if config.heartbeat is None:
@@ -263,7 +232,7 @@ def _build_heartbeat(config: CfaConfig, engine: Engine, is_mute: Callable[[], bo
     return HeartbeatSender(config.heartbeat, lambda: engine.is_evaluating and not is_mute(), {"region": config.region})
 
 
-def _wire_pair(pair: PairMember, engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:
+def _wire_pair(pair: "PairMember", engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:
     pair.add_routes(app.router)
     registry.register(pair)
     pair.is_healthy = engine.can_save
@@ -276,27 +245,10 @@ def _build_registry(*collectors: Any) -> CollectorRegistry:
     return registry
 
 
-def _build_application(config: CfaConfig, engine: Engine, api: Api, mitigator: Mitigator) -> web.Application:
+def _build_application(config: CfaConfig, engine: Engine, api: Api) -> web.Application:
     app = api.application()
     ledger_tls = collector_tls(config.collector_tls, *config.ledger_urls)
     history = HistoryApi(engine, api.services, ledger_tls)
     api.add_ledger_routes(app, ledger_tls)
-    app.router.add_get("/v1/mitigations", mitigator.get)
     app.router.add_get("/v1/history", history.get)
     return app
-
-
-def _build_mitigator(config: CfaConfig, engine: Engine, call: CallHook, is_active: Callable[[], bool]) -> Mitigator:
-    async def note(incident: str, text: str) -> None:
-        await engine.act(OperatorAction(kind="note", by="mitigation", subject=incident, text=text))
-
-    return Mitigator(
-        config.mitigation,
-        Journal(config.data_dir / "mitigation.json"),
-        incidents=engine.evaluator.incidents,
-        status=lambda: engine.evaluator.overview(engine.now()),
-        note=note,
-        leads=is_active,
-        clock=engine.now,
-        call=call,
-    )

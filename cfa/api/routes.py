@@ -18,7 +18,6 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
 from cfa.api.by_location import ByLocationApi
 from cfa.api.daily_counts import DailyCounts
-from cfa.api.gate import GateApi
 from cfa.api.location_metrics import location_metrics
 from cfa.api.locations import LocationsApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
@@ -80,7 +79,6 @@ class Api:
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
         self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._health)
-        self.gate = GateApi(engine, self.services.catalogue.store)
         self._by_location: ByLocationApi | None = None
         self._people = PeopleApi(engine, store, build_access(engine.config), self.operators.submit)
 
@@ -92,7 +90,6 @@ class Api:
         app.router.add_get("/v1/incidents", self.incidents)
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
-        app.router.add_get("/v1/gate", self.gate.get)
         app.router.add_get("/v1/locations", LocationsApi(self._engine).get)
         self.services.add_routes(app.router)
         self._people.add_routes(app.router)

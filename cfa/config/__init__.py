@@ -17,7 +17,6 @@ from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, 
 from cfa.config.fire_drill import FireDrill
 from cfa.config.jobs import JobSettings
 from cfa.config.mitigation import MitigationConfig
-from cfa.config.openslo import parse_objectives
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
 from fivenines_core.io.text_file import read_text_file
@@ -76,6 +75,8 @@ class Objectives(Frozen):
         files = data.get("openslo") if isinstance(data, dict) else None
         if not files or not isinstance(files, list | tuple):
             return data
+        from cfa.config.openslo import parse_objectives  # noqa: PLC0415
+
         imported = parse_objectives((str(name), read_text_file(Path(str(name)))) for name in files)
         default = {} if imported.default is None else {"default": imported.default}
         explicit = {key: data.get(key) or {} for key in ("tables", "slow")}

@@ -33,8 +33,7 @@ from cfa.engine.operator_actions import ActionQueue, ActionResult
 from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, differences, responding_cells
 from cfa.engine.snapshot_schedule import SnapshotSchedule
-from cfa.feeds.merged_feed import MergedFeed
-from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
+from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable, JournaledFeed
 from cfa.incidents.actions import (
     ANNOTATIONS,
     ActionRejection,
@@ -104,7 +103,7 @@ class Engine:
         self._feed = feed
         self._actions = ActionQueue(evaluator)
         self.pings = PingQueue(evaluator, self._actions.queued, clock)
-        self._merged_feed = feed if isinstance(feed, MergedFeed) else None
+        self._merged_feed = feed if isinstance(feed, JournaledFeed) else None
         self._clock = clock
         self._monotonic = monotonic
         self.committer = Committer(store, planner, clock, monotonic)

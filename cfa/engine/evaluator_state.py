@@ -16,7 +16,6 @@ from cfa.config.policy import (
     SCAN_WINDOW_SECONDS,
     PageThresholds,
 )
-from cfa.deployments.gate.history import VersionHistory
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.checks.needed import as_needed
 from cfa.detectors.fleet.detector import FleetDetector
@@ -32,6 +31,7 @@ from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
+from cfa.statistics.versions import VersionHistory
 from fivenines_core.model.subject import service_of
 
 if TYPE_CHECKING:

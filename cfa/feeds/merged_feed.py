@@ -10,8 +10,8 @@ import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
 
-from cfa.feeds.merging import FeedMerger, FeedRun
-from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
+from cfa.feeds.merging import FeedMerger
+from cfa.feeds.port import Feed, FeedGap, FeedRun, FeedState, FeedUnavailable
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.series import FeedEntry
 

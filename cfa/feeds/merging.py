@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
+from cfa.feeds.port import FeedRun
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.series import FeedEntry
 
@@ -22,15 +23,6 @@ HOLD_SECONDS = 0.2
 
 REPLAY_TIMEOUT_SECONDS = 10.0
 """The time that a replay waits for a feed before it gives up and merges the available entries in a new order."""
-
-
-@dataclass(frozen=True, slots=True)
-class FeedRun:
-    """Consecutive entries from one feed; the last has ``index`` in the merged order and ``cursor`` in its own feed."""
-
-    index: int
-    feed: str
-    cursor: int
 
 
 @dataclass(slots=True)

@@ -1,7 +1,8 @@
 """Define the interface and errors of a feed, the ordered stream of results that a collector serves (pure)."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from fivenines_core.wire.series import FeedEntry
 
@@ -34,3 +35,28 @@ class FeedState:
     ok: bool
     since: float | None
     error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class FeedRun:
+    """Consecutive entries from one feed; the last has ``index`` in the merged order and ``cursor`` in its own feed."""
+
+    index: int
+    feed: str
+    cursor: int
+
+
+@runtime_checkable
+class JournaledFeed(Feed, Protocol):
+    """A feed that merges several. The engine stores the order of its entries, so that a replay can repeat it."""
+
+    on_missed_entries: Callable[[], None]
+
+    def resume(self, index: int, received_at: float) -> None:
+        """Continue after the entry ``index``."""
+
+    def drain_journal(self) -> tuple[int | None, tuple[FeedRun, ...]]:
+        """Return the index after which to delete stored runs, and the new runs."""
+
+    def states(self) -> list[FeedState]:
+        """Return the health of each collector's feed."""

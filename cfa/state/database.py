@@ -23,7 +23,7 @@ import msgspec
 
 from cfa.detectors.checks.record import RETENTION_SECONDS, RecordedOutage
 from cfa.detectors.jobs.state import JobState
-from cfa.feeds.merging import FeedRun
+from cfa.feeds.port import FeedRun
 from cfa.incidents.actions import RecordedAction
 from cfa.incidents.counter_inputs import TableInputs
 from cfa.incidents.incident import Incident

@@ -14,9 +14,9 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import LOG_NAME
 from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.port import DeliveryFailed, DestinationClient
-from cfa.delivery.fire_drill import OVER, start_drill
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
+from cfa.fire_drills.rules import OVER, start_drill
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import close_incident
 

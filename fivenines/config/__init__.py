@@ -17,7 +17,6 @@ from pydantic.json_schema import SkipJsonSchema
 
 from canary.kinds.registry import CanarySection
 from cfa.config import CfaConfig
-from cfa.config.openslo import annotation_warnings
 from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
@@ -248,7 +247,10 @@ def _registered_locations(config: Config) -> tuple[str, ...] | None:
 
 
 def _openslo_warnings(config: Config) -> list[str]:
-    files = config.cfa.objectives.openslo
+    if not (files := config.cfa.objectives.openslo):
+        return []
+    from cfa.config.openslo import annotation_warnings  # noqa: PLC0415
+
     return [warning for file in files for warning in annotation_warnings(read_config_text(file), str(file))]
 
 

@@ -4,7 +4,7 @@ A version is "worse", and is rolled back, only if it clearly misses the objectiv
 baseline. The baseline is the other versions running at the same time, or the service before the deployment.
 
 Each source of counts (canaries, servers, storage nodes) is compared separately. Counts come in slots of five seconds
-from :mod:`cfa.deployments.gate.history`.
+from :mod:`cfa.statistics.versions`.
 """
 
 from collections.abc import Mapping
@@ -16,8 +16,8 @@ import numpy as np
 
 from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.evidence import Events, evidence_above, evidence_worse
-from cfa.deployments.gate.history import FAILED, UNNAMED, UNTIMED, Counts, no_counts
 from cfa.deployments.gate.rollout import Rollout, other_version_counts
+from cfa.statistics.versions import FAILED, UNNAMED, UNTIMED, Counts, no_counts
 from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 

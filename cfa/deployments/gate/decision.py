@@ -1,6 +1,6 @@
 """Decide whether to promote, hold or roll back one version of a service (pure).
 
-:mod:`cfa.api.gate` calls :func:`decide` for ``GET /v1/gate``. The input is the last half hour of request counts, in
+:mod:`cfa.deployments.gate.routes` calls :func:`decide` for ``GET /v1/gate``. The input is the last half hour of request counts, in
 five-second slots, from each source: canaries (our own probes), servers and storage nodes. The rules are described in
 ``docs/reference/gate.md``.
 """
@@ -13,8 +13,8 @@ import numpy as np
 from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.comparison import GateFinding, VersionComparison
 from cfa.deployments.gate.evidence import CONFIDENCE, failure_ratio_bound
-from cfa.deployments.gate.history import CANARIES, SLOT_SECONDS, SLOTS, UNNAMED, no_counts, oldest_slot
 from cfa.deployments.gate.rollout import Rollout, Sources, infer_rollout
+from cfa.statistics.versions import CANARIES, SLOT_SECONDS, SLOTS, UNNAMED, no_counts, oldest_slot
 
 BAKE_SECONDS, MAX_BAKE_SECONDS = 120.0, 1200.0
 TOLERANCE = 0.05

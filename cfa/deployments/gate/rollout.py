@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.deployments.gate.history import SLOTS, UNNAMED, Counts, no_counts
+from cfa.statistics.versions import SLOTS, UNNAMED, Counts, no_counts
 
 SWITCH_SLOTS = 2
 """A version replaced the others at once if they stop within this many slots of its first response."""

@@ -85,11 +85,11 @@ class SimulatedAlarmEngine:
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
         """Return the deployment gate's decision, as ``GET /v1/gate`` does."""
-        return self._engine.api.gate.evaluate(query)
+        return self._engine.features.gate.evaluate(query)
 
     def mitigation(self) -> dict[str, Any]:
         """Return the response to ``GET /v1/mitigations``."""
-        return self._engine.mitigator.view()
+        return self._engine.features.mitigator.view()
 
     def mitigations(self) -> list[dict[str, Any]]:
         """Return the automatic mitigation actions, newest first."""

@@ -10,7 +10,7 @@ from bisect import bisect_left
 from typing import Any
 
 from cfa.deployments.gate.decision import Decision, GateInputs, GateQuery, GateResponse, decide
-from cfa.deployments.gate.history import SLOT_SECONDS, VersionHistory
+from cfa.statistics.versions import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import TABLE, World

@@ -9,7 +9,8 @@ import math
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from cfa.deployments.gate import comparison, history
+from cfa.deployments.gate import comparison
+from cfa.statistics import versions
 from cluster.admission.allowance import Allowance
 from cluster.admission.budget import Budget
 from cluster.global_tables import proposer, state
@@ -102,7 +103,7 @@ def _move_loses_rows() -> list[Patch]:
 
 def _gate_ignores_failures() -> list[Patch]:
     """Make the deployment gate count only successful responses."""
-    return [(history, "BAD", ())]
+    return [(versions, "BAD", ())]
 
 
 def _gate_without_baseline() -> list[Patch]:

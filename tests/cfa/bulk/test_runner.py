@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from cfa.api.tables import TablesApi
 from cfa.bulk import runner as lanes
 from cfa.bulk.runner import CounterPipeline
 from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.routes import TablesApi
 from cfa.detectors.counters.views import table_view
 from cfa.state.database import StateStore
 from cfa.statistics.objective import Objective
@@ -150,7 +150,8 @@ async def test_questions(tmp_path: Path) -> None:
     entries, feeding = story()
     lane = await live(tmp_path, Collector(entries, feeding))
     app = web.Application()
-    TablesApi(lambda: lane.counter_set, lane.lock).add_routes(app.router)
+    api = TablesApi(lambda: lane.counter_set, lane.lock)
+    app.add_routes([web.get("/v1/tables", api.tables), web.get("/v1/tables/{name}", api.table)])
     async with TestClient(TestServer(app)) as client:
         told = await (await client.get("/v1/tables?order=burned&limit=3")).json()
         assert [one["table"] for one in told["tables"]] == ["orders-7", "orders-0", "orders-1"]

@@ -11,8 +11,8 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.decision import GateInputs, GateQuery, GateResponse, decide
-from cfa.deployments.gate.history import FAILED, SAVED_SERVICES, VersionHistory
 from cfa.engine.evaluator import Evaluator
+from cfa.statistics.versions import FAILED, SAVED_SERVICES, VersionHistory
 from fivenines.config import parse
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series

@@ -1,6 +1,6 @@
 """The rules of fire drills: when a test page is due, when it ends, and whether it arrived in time (pure).
 
-A fire drill sends a test page along the same path as a real one. :mod:`cfa.delivery.fire_drill_runner` applies these
+A fire drill sends a test page along the same path as a real one. :mod:`cfa.fire_drills.runner` applies these
 rules.
 """
 

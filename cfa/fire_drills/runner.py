@@ -1,6 +1,6 @@
 """Run fire drills (test pages) on their schedule or on request, and serve ``/v1/fire-drills`` (shell).
 
-A drill never runs while a real page is open. The rules are in :mod:`cfa.delivery.fire_drill`.
+A drill never runs while a real page is open. The rules are in :mod:`cfa.fire_drills.rules`.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from prometheus_client.registry import Collector
 
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer
-from cfa.delivery.fire_drill import (
+from cfa.fire_drills.rules import (
     end_drill_if_due,
     is_due,
     next_scope,
@@ -90,11 +90,6 @@ class FireDrillRunner(Collector):
         return [incident for incident in await self._store.run(self._store.open_incidents) if incident.paged_at]
 
     # --- HTTP endpoints ---
-
-    def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Add the fire drill routes to ``router``."""
-        router.add_get("/v1/fire-drills", self.list_drills)
-        router.add_post("/v1/fire-drills", self.begin)
 
     async def list_drills(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/fire-drills``: the schedule and the drills, newest first."""

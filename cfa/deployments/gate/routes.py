@@ -13,8 +13,8 @@ from aiohttp import web
 
 from cfa.config.policy import BLIND_SECONDS
 from cfa.deployments.gate.decision import STALE_SECONDS, GateInputs, GateQuery, decide
-from cfa.deployments.gate.history import CANARIES
 from cfa.engine.engine import Engine
+from cfa.statistics.versions import CANARIES
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.versions import version_text
 

@@ -30,16 +30,7 @@ class ReportsApi:
         self._computing = asyncio.Lock()
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
 
-    def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Add the report routes to ``router``."""
-        router.add_get("/v1/report", self._compute_report)
-        router.add_get("/v1/report/scheduled/{id}", self._compute_report)
-        router.add_get("/v1/report/incidents", self._list_incidents)
-        router.add_get("/v1/report/outages", self._get_record)
-        router.add_get("/v1/reports", self._list_reports)
-        router.add_get("/v1/reports/{period}/{file}", self._get_file)
-
-    async def _compute_report(self, request: web.Request) -> web.Response:
+    async def compute_report(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of stored counts."""
         wanted, scheduled = request.match_info.get("id"), {each.id: each for each in self._config.all_reports}
         if (report := scheduled.get(wanted) if wanted else self._config.default_report) is None:
@@ -62,7 +53,7 @@ class ReportsApi:
                 raise web.HTTPBadGateway(text=str(error)) from error
         return web.Response(body=body, content_type="application/json")
 
-    async def _list_incidents(self, request: web.Request) -> web.Response:
+    async def list_incidents(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/incidents?since=&until=``: all incidents of a span, in the report's form."""
         since, until = parse_timestamp(request, "since", 0.0), parse_timestamp(request, "until", inf)
         if self._listing.locked():
@@ -70,17 +61,19 @@ class ReportsApi:
         async with self._listing:
             return json_response({"incidents": await load_incidents(self._store, self._config.inventory, since, until)})
 
-    async def _get_record(self, request: web.Request) -> web.Response:
+    async def get_record(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/outages?since=``: the outages, watched time and planned work behind every uptime."""
         async with self._listing:
             return json_response(await self._uptime.record(parse_timestamp(request, "since", 0.0)))
 
-    async def _list_reports(self, _: web.Request) -> web.Response:
+    async def list_reports(self, _: web.Request) -> web.Response:
+        """Serve ``GET /v1/reports``: the editions on disk, and when the next is due."""
         next_at = min((next_due_at(report, self._clock()) for report in self._config.all_reports), default=None)
         editions = await asyncio.to_thread(list_editions, self._config.reports_dir)
         return json_response({"next_at": next_at, "reports": editions})
 
-    async def _get_file(self, request: web.Request) -> web.FileResponse:
+    async def get_file(self, request: web.Request) -> web.FileResponse:
+        """Serve one file of an edition."""
         period, name, root = request.match_info["period"], request.match_info["file"], self._config.reports_dir
         for edition in await asyncio.to_thread(list_editions, root):
             if edition.period == period and name in edition.files:

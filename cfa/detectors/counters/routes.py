@@ -23,11 +23,6 @@ class TablesApi:
     def __init__(self, counter_set: Callable[[], CounterSet], lock: asyncio.Lock | None = None) -> None:
         self._counter_set, self._lock = counter_set, lock
 
-    def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Add the table routes to ``router``."""
-        router.add_get("/v1/tables", self.tables)
-        router.add_get("/v1/tables/{name}", self.table)
-
     async def tables(self, request: web.Request) -> web.Response:
         """List tables, worst first, by ``order=burned`` (30-day budget used) or a window's name; ``limit=20``."""
         order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")

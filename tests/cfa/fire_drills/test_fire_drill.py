@@ -15,7 +15,10 @@ from cfa.config.destinations import Route
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer
 from cfa.delivery.destinations.log import log_entry
-from cfa.delivery.fire_drill import (
+from cfa.delivery.pacing import Pacer
+from cfa.delivery.planning import Planner
+from cfa.delivery.routes import Routes
+from cfa.fire_drills.rules import (
     end_drill_if_due,
     in_time,
     is_due,
@@ -24,10 +27,7 @@ from cfa.delivery.fire_drill import (
     start_drill,
     update_late_tickets,
 )
-from cfa.delivery.fire_drill_runner import FireDrillRunner
-from cfa.delivery.pacing import Pacer
-from cfa.delivery.planning import Planner
-from cfa.delivery.routes import Routes
+from cfa.fire_drills.runner import FireDrillRunner
 from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import DrillDelivery, Notification, PendingNotification

@@ -1,0 +1,198 @@
+"""Wire the alarm engine's optional features into its routes, metrics and background tasks (shell).
+
+Each feature is imported here only: at the start if it has work of its own, and otherwise by the first request for it.
+Its routes and the name of its task exist either way.
+"""
+
+# ruff: noqa: PLC0415
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from aiohttp import web
+from aiohttp.typedefs import Handler
+from prometheus_client import CollectorRegistry
+
+from cfa.config.fire_drill import FireDrill
+from cfa.engine.background import Work
+from cfa.engine.engine import Engine
+from cfa.feeds.collector_client import CollectorClient
+from cfa.incidents.actions import OperatorAction
+from cfa.services.live import LiveUptime
+from cfa.state.database import StateStore
+
+if TYPE_CHECKING:
+    from cfa.deployments.gate.routes import GateApi
+    from cfa.deployments.mitigation.mitigator import CallHook, Mitigator
+    from cfa.detectors.counters.routes import TablesApi
+    from cfa.fire_drills.runner import FireDrillRunner
+    from cfa.reports.routes import ReportsApi
+
+MITIGATION_JOURNAL = "mitigation.json"
+
+
+@dataclass
+class Features:
+    """The optional features of one engine.
+
+    ``store_name`` is the catch-all service for a database's tables. ``permit`` returns the seconds for which this
+    engine remains the active one. ``call_hook`` replaces the real call of a mitigation hook.
+    """
+
+    engine: Engine
+    store: StateStore
+    uptime: LiveUptime
+    registry: CollectorRegistry
+    store_name: str
+    clock: Callable[[], float]
+    permit: Callable[[], float]
+    call_hook: "CallHook | None"
+    _has_drills: asyncio.Event = field(default_factory=asyncio.Event)
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Add the routes of all features, without loading any."""
+        router.add_get("/v1/gate", _on_request(lambda: self.gate.get))
+        router.add_get("/v1/mitigations", self._get_mitigations)
+        router.add_get("/v1/fire-drills", _on_request(lambda: self._drills.list_drills))
+        router.add_post("/v1/fire-drills", _on_request(lambda: self._drills.begin))
+        router.add_get("/v1/report", _on_request(lambda: self._reports.compute_report))
+        router.add_get("/v1/report/scheduled/{id}", _on_request(lambda: self._reports.compute_report))
+        router.add_get("/v1/report/incidents", _on_request(lambda: self._reports.list_incidents))
+        router.add_get("/v1/report/outages", _on_request(lambda: self._reports.get_record))
+        router.add_get("/v1/reports", _on_request(lambda: self._reports.list_reports))
+        router.add_get("/v1/reports/{period}/{file}", _on_request(lambda: self._reports.get_file))
+        router.add_get("/v1/tables", _on_request(lambda: self._tables.tables))
+        router.add_get("/v1/tables/{name}", _on_request(lambda: self._tables.table))
+
+    async def load_tasks(self, connect: Callable[[str], CollectorClient]) -> dict[str, Work]:
+        """Load the features that are configured or have stored work, and return the background tasks by name."""
+        config, store = self.engine.config, self.store
+        has_drills = config.fire_drill or await store.run(store.fire_drills)
+        tasks: dict[str, Work] = {
+            "mitigator": self.mitigator.run if self._is_mitigating else _do_nothing,
+            "fire-drills": self._drills.run if has_drills else self._run_drills_once_requested,
+            "weekly-report": self._schedule_reports(),
+        }
+        if config.counters_feed is not None:
+            tasks["tables"] = await self._open_counter_pipeline(connect(config.counters_feed))
+        return tasks
+
+    # --- deployments ---
+
+    @cached_property
+    def gate(self) -> "GateApi":
+        """The deployment gate."""
+        from cfa.deployments.gate.routes import GateApi
+
+        return GateApi(self.engine, self.store_name)
+
+    @cached_property
+    def _is_mitigating(self) -> bool:
+        config = self.engine.config
+        return bool(config.mitigation.hooks or self.call_hook) or (config.data_dir / MITIGATION_JOURNAL).exists()
+
+    @cached_property
+    def mitigator(self) -> "Mitigator":
+        """Automatic mitigation."""
+        from cfa.deployments.mitigation import hooks
+        from cfa.deployments.mitigation.mitigator import Journal, Mitigator
+
+        engine = self.engine
+
+        async def note(incident: str, text: str) -> None:
+            await engine.act(OperatorAction(kind="note", by="mitigation", subject=incident, text=text))
+
+        return Mitigator(
+            engine.config.mitigation,
+            Journal(engine.config.data_dir / MITIGATION_JOURNAL),
+            incidents=engine.evaluator.incidents,
+            status=lambda: engine.evaluator.overview(engine.now()),
+            note=note,
+            leads=lambda: self.permit() > 0,
+            clock=engine.now,
+            call=self.call_hook or hooks.call,
+        )
+
+    async def _get_mitigations(self, request: web.Request) -> web.Response:
+        if not self._is_mitigating:  # without a hook, the decisions matter only to this response
+            await self.mitigator.poll()
+        return await self.mitigator.get(request)
+
+    # --- fire drills ---
+
+    @cached_property
+    def _drills(self) -> "FireDrillRunner":
+        from cfa.fire_drills.runner import FireDrillRunner
+
+        config = self.engine.config
+        drills = FireDrillRunner(config.fire_drill, config.region, self.store, self.engine.committer, clock=self.clock)
+        self.registry.register(drills)
+        self._has_drills.set()
+        return drills
+
+    async def _run_drills_once_requested(self) -> None:
+        await self._has_drills.wait()
+        await self._drills.run()
+
+    def fire_drill_view(self) -> dict[str, Any]:
+        """Return the ``fire_drill`` field of the status's ``delivery`` section."""
+        if self._has_drills.is_set():
+            return self._drills.view()
+        return {"next_at": None, "objective_seconds": FireDrill.model_fields["objective_seconds"].default, "last": None}
+
+    # --- reports ---
+
+    @cached_property
+    def _reports(self) -> "ReportsApi":
+        from cfa.reports.routes import ReportsApi
+
+        return ReportsApi(self.engine.config, self.store, self.uptime, self.clock)
+
+    def _schedule_reports(self) -> Work:
+        config, store = self.engine.config, self.store
+        if not config.all_reports:  # a report that is added again starts with its next edition
+            return lambda: store.run(store.set_report_marks, {})
+        from cfa.reports.weekly import ScheduledReports
+
+        return ScheduledReports(config, store, self.uptime.record, self.clock, self.permit).run
+
+    # --- request counters of tables ---
+
+    @cached_property
+    def _tables(self) -> "TablesApi":
+        """Queries of the evaluator's counters. The counter pipeline replaces them with queries of its own."""
+        from cfa.detectors.counters.routes import TablesApi
+
+        return TablesApi(lambda: self.engine.evaluator.require_counters().counter_set)
+
+    async def _open_counter_pipeline(self, collector: CollectorClient) -> Work:
+        from cfa.bulk.runner import CounterPipeline
+        from cfa.bulk.source import CountersSource
+        from cfa.detectors.counters.routes import TablesApi
+
+        engine, config = self.engine, self.engine.config
+        settings = (config.region, engine.evaluator.statistics.objective, config.false_pages_each, config.table_groups)
+        pipeline = await CounterPipeline.open(
+            config.data_dir / "tables", self.store, CountersSource(collector), settings, engine.committer
+        )
+        self._tables = TablesApi(lambda: pipeline.counter_set, pipeline.lock)
+        self.registry.register(pipeline.metrics)
+        engine.is_counter_quiet = lambda incident: pipeline.incidents.is_quiet(incident)  # noqa: PLW0108 -- a restart replaces it
+        engine.counter_incidents, engine.on_action = pipeline.open_incidents, pipeline.apply_actions
+        return pipeline.run_from_checkpoint
+
+
+def _on_request(find_handler: Callable[[], Handler]) -> Handler:
+    """Return a handler that looks the real one up only when a request arrives."""
+
+    async def handle(request: web.Request) -> web.StreamResponse:
+        return await find_handler()(request)
+
+    return handle
+
+
+async def _do_nothing() -> None:
+    pass

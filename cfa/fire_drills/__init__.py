@@ -1,0 +1,1 @@
+"""Fire drills: test pages that take the same path as real ones."""
