@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from canary.schedule.extra_probes import CloseWatch
+from canary.dynamodb.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
 from cfa.config import CfaConfig
 from cfa.config.policy import SECONDS_PER_YEAR

@@ -4,6 +4,7 @@ Each step is timed, no failure is retried, and one deadline covers them all.
 """
 
 import asyncio
+import errno
 import logging
 import random
 import ssl
@@ -13,14 +14,15 @@ from time import monotonic, time
 
 import msgspec
 
-from canary.client.client_certificate import explain_hang_up
-from canary.client.connection import HttpConnection, IsEnough, connect, open_http
+from canary.client.classify import errno_reason, verify_reason
+from canary.client.client_certificate import explain_hang_up, refusal_in_alert
+from canary.client.connection import ConnectionLost, HttpConnection, IsEnough, connect, open_http
 from canary.client.deadlines import Deadlines
 from canary.client.dialer import Dialer, choose_address, proxy_of
 from canary.client.expiry import expiry_warning, read_chain, record_expiry
 from canary.client.network import Network
+from canary.client.own_network import has_network
 from canary.client.pool import ConnectionPool
-from canary.client.pooled_attempt import ClientResources, PooledAttempt, record_failure
 from canary.client.proxy import Proxy
 from canary.client.resolver import Resolver
 from canary.client.response import MalformedHttp
@@ -72,16 +74,15 @@ class HttpClient:
     ) -> None:
         """Create a client. ``tls`` supplies the context for requests without settings; None disables their TLS."""
         self._dialer = Dialer(resolver, network)
-        self._network = network
-        self._pool = pool
+        self.network = network
+        self.pool = pool
         self._tls = tls
-        self._deadlines = deadlines or Deadlines()
-        self._resources = ClientResources(network, pool, self._deadlines)
+        self.deadlines = deadlines or Deadlines()
 
     async def attempt(self, request: AttemptRequest) -> Trace:
         """Make the attempt and return its trace. A failure is recorded in the trace, never raised."""
         trace = Trace(call_id=request.call_id)
-        guard = self._deadlines.begin(request.deadline)
+        guard = self.deadlines.begin(request.deadline)
         try:
             await self._run_steps(request, trace)
         except asyncio.CancelledError:
@@ -97,16 +98,6 @@ class HttpClient:
             await self._explain_hang_up(request, trace)
         return trace
 
-    def prepare(self, request: AttemptRequest, on_done: Callable[[], None]) -> PooledAttempt | None:
-        """Prepare a fast attempt on a pooled connection. Return None if the caller must use :meth:`attempt` instead."""
-        name = request.endpoint.name
-        addresses = self._pool.addresses(name) if request.connection is Connection.POOLED else None
-        if addresses is None or request.address is not None:
-            return None
-        ip, port = addresses[request.turn % len(addresses)]
-        message = request.build(_host_header(request.endpoint, port))
-        return PooledAttempt(self._resources, (name, ip, port), message, request.deadline, on_done)
-
     async def refresh(
         self, endpoint: EndpointConfig, seconds: float, settings: ConnectionSettings | None = None
     ) -> None:
@@ -117,30 +108,30 @@ class HttpClient:
         except (AttemptFailed, OSError) as error:
             logger.debug("%s keeps its addresses: %r", endpoint.name, error)
             return
-        self._pool.set_addresses(endpoint.name, addresses)
+        self.pool.set_addresses(endpoint.name, addresses)
 
     async def _run_steps(self, request: AttemptRequest, trace: Trace) -> None:
         endpoint, pooled = request.endpoint, request.connection is Connection.POOLED
         name = endpoint.name
-        addresses = self._pool.addresses(name) if pooled else None
+        addresses = self.pool.addresses(name) if pooled else None
         if addresses is None:
             addresses = await self._dialer.resolve(endpoint, request.settings, trace)
             if pooled:
-                self._pool.set_addresses(name, addresses)
+                self.pool.set_addresses(name, addresses)
         host, port = choose_address(addresses, request.turn, request.address)
         trace.address = format_address(host, port)
         pool_key, proxy = (name, host, port), proxy_of(request.settings)
         forwarder = proxy if proxy and proxy.forwards(endpoint, host, port) else None
-        host_header = _host_header(endpoint, port)
+        host_header = format_host_header(endpoint, port)
         message = request.build(host_header)
         if forwarder:
             message = forwarder.forwarded(message, host_header)
-        connection = self._pool.acquire(pool_key, monotonic()) if pooled else None
+        connection = self.pool.acquire(pool_key, monotonic()) if pooled else None
         if connection is None or not await self._reuse(connection, message, request, trace):
             connection = await self._connect(request, trace, host, port, proxy, tunnel=not forwarder)
             await self._exchange(connection, message, request, trace)
         if pooled:
-            self._pool.release(pool_key, connection, monotonic())
+            self.pool.release(pool_key, connection, monotonic())
         else:
             connection.abort()
         if forwarder:
@@ -169,14 +160,14 @@ class HttpClient:
         trace.phase = Phase.TCP
         began = monotonic()
         if proxy is None:
-            await self._network.outbound(address)
+            await self.network.outbound(address)
             connection = await connect(loop, host, port)
         else:
             sock = await self._dialer.open_socket(host, port, proxy, trace, tunnel=tunnel)
             connection = await open_http(loop, sock, None, "")
         try:
             if proxy is None:
-                await self._network.inbound(address)
+                await self.network.inbound(address)
             trace.tcp_ms = (monotonic() - began) * 1000
             if request.endpoint.tls:
                 await self._secure(connection, request, trace)
@@ -203,7 +194,7 @@ class HttpClient:
     async def _exchange(
         self, connection: HttpConnection, message: bytes, request: AttemptRequest, trace: Trace
     ) -> None:
-        address, network = trace.address or "", self._network
+        address, network = trace.address or "", self.network
         if connection.chain and request.settings:
             record_expiry(trace, connection.chain, request.settings.min_days, time())
         trace.phase = Phase.SEND
@@ -231,12 +222,36 @@ class HttpClient:
             await explain_hang_up(trace, reconnect, settings, request.endpoint.host, request.deadline)
 
 
+def record_failure(trace: Trace, error: Exception) -> None:
+    """Record in ``trace`` that the current step failed with ``error``. Re-raise anything but a network error."""
+    match error:
+        case AttemptFailed():
+            trace.fail(error.reason, error.detail)
+        case ssl.SSLCertVerificationError():
+            trace.fail(verify_reason(error.verify_code), error.verify_message)
+        case ssl.SSLError() if refusal := refusal_in_alert(error):
+            trace.phase = Phase.TLS
+            trace.fail("client_certificate_refused", refusal)
+        case ssl.SSLError():
+            trace.fail("tls_error", error.reason or str(error))
+        case MalformedHttp():
+            trace.fail("malformed_http", str(error))
+        case ConnectionLost():
+            trace.fail("connection_closed", str(error))
+        case OSError() if error.errno == errno.ENETUNREACH and not has_network():
+            trace.fail("no_network", str(error))
+        case OSError():
+            trace.fail(errno_reason(error.errno, trace.phase), str(error))
+        case _:
+            raise error
+
+
 def new_call_id() -> str:
     """Return a random id for one call. As in SDKs, it is sent with each attempt and is not signed."""
     return f"{random.getrandbits(128):032x}"
 
 
-def _host_header(endpoint: EndpointConfig, port: int) -> str:
+def format_host_header(endpoint: EndpointConfig, port: int) -> str:
     """Return the Host header as SDKs write it, without the port if that is the scheme's default.
 
     It names the endpoint's own port, even if the address has another one; ``port`` is for one found by SRV.

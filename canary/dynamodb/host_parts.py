@@ -1,7 +1,7 @@
 """The objects that one canary host needs to probe DynamoDB tables, in one container (shell).
 
-A canary host is one independent sender of probes within a canary process. :mod:`canary.running.host` builds a container for
-each host and passes it to :class:`canary.dynamodb.worker.TableWorker` and to the DynamoDB probes.
+A canary host is one independent sender of probes within a canary process. :mod:`canary.dynamodb.zone_tables` builds a
+container for each host.
 """
 
 from dataclasses import dataclass
@@ -11,10 +11,10 @@ from canary.client.clock import Clock
 from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
+from canary.dynamodb.extra_probes import CloseWatch, Quarantine
 from canary.dynamodb.history import WriteHistory
 from canary.dynamodb.store import ProbedTable
 from canary.reporting.recorder import Recorder
-from canary.schedule.extra_probes import CloseWatch, Quarantine
 from canary.schedule.plan import Host
 from canary.self_check.selfcheck import SelfCheckRunner
 

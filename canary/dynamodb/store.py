@@ -2,18 +2,16 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from canary.client.attempt import HttpClient
 from canary.client.clock import Clock
 from canary.config import CanaryConfig
+from canary.config.secret_files import renewed_secret
 from canary.config.tables import Table
 from canary.dynamodb.credentials import FileCredentials, SdkCredentials, key_from_environment
 from canary.dynamodb.freshness import Freshness
 from canary.dynamodb.keys import KeyDiscovery
 from canary.dynamodb.signature import Signer
-from fivenines_core.io.reloading import ReloadingValue
-from fivenines_core.io.secret_file import read_token
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,17 +51,3 @@ def signer_of(table: Table) -> tuple[Signer, FileCredentials | SdkCredentials | 
     secret = renewed_secret(key.secret_access_key_file, "secret_access_key_file")
     credentials = FileCredentials(key.access_key_id, secret) if key.secret_access_key_file else None
     return Signer(key.access_key_id, secret() or "", key.region), credentials
-
-
-def renewed_secret(path: Path | None, setting: str) -> ReloadingValue[str | None]:
-    """Return a reloading reader of the file that ``canary.SETTING`` names. It yields None if ``path`` is None."""
-    return ReloadingValue(lambda: _read(path, setting), path)
-
-
-def _read(path: Path | None, setting: str) -> str | None:
-    try:
-        return read_token(path) if path else None
-    except FileNotFoundError as error:
-        raise FileNotFoundError(f"canary.{setting}: {path} not found") from error
-    except (OSError, ValueError) as error:
-        raise OSError(f"canary.{setting}: {error}") from error

@@ -1,7 +1,7 @@
 """Prepare, start, evaluate and record one canary host's probes of one DynamoDB table (shell).
 
 Most probes come from the regular schedule, as ticks. Two kinds of extra probe follow a failure
-(:mod:`canary.schedule.extra_probes`). The *quarantine* repeats a probe that failed on this host, with the same
+(:mod:`canary.dynamodb.extra_probes`). The *quarantine* repeats a probe that failed on this host, with the same
 partition key. A *confirmation* repeats a probe that a collector has reported as failed.
 
 Responses are evaluated and recorded in batches, ``EVALUATE_DELAY_SECONDS`` after the first one arrives, to keep the CPU
@@ -18,16 +18,17 @@ import msgspec
 
 from canary.client.attempt import AttemptRequest, new_call_id
 from canary.client.classify import SUCCESS, Verdict, classify_response, failed
-from canary.client.pooled_attempt import PooledAttempt
 from canary.client.trace import Trace
 from canary.dynamodb import requests
+from canary.dynamodb.extra_probes import QuarantineTarget
 from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.pooled_attempt import PooledAttempt, prepare_attempt
 from canary.dynamodb.probes import KEYED, OperationBuilder, PendingOperation, ProbeTurn, check_content
 from canary.dynamodb.rejections import WAIT_SECONDS, RejectionTracker
 from canary.dynamodb.store import ProbedTable
 from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult
-from canary.schedule.extra_probes import Confirmation, QuarantineTarget
+from canary.schedule.confirmations import Confirmation
 from canary.schedule.plan import PartitionKey, address_index
 from canary.schedule.schedule import Tick
 from fivenines_core.wire.observation import Level, Phase
@@ -102,7 +103,7 @@ class TableProber:
             operation = self._operations.build(tick.cell, turn)
             request = self._request(tick, operation, len(keys), at, confirmation)
             probe = TableProbe(tick, operation, request, at, quarantined, confirmation)
-            probe.pooled = self._components.client.prepare(request, partial(self._on_finished, probe))
+            probe.pooled = prepare_attempt(self._components.client, request, partial(self._on_finished, probe))
         except Exception as error:  # noqa: BLE001 -- counted as unobserved; other probes continue
             self._record_internal_error(error, tick, quarantined, confirmation)
             return None

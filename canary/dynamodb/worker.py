@@ -21,10 +21,10 @@ from canary.dynamodb.host_parts import HostComponents
 from canary.dynamodb.old_items import remove_old_items
 from canary.dynamodb.store import ProbedTable
 from canary.dynamodb.table_probes import TableProber
-from canary.schedule.extra_probes import Confirmation
+from canary.schedule.confirmations import Confirmation, Confirmer
 from canary.schedule.open_loop import OpenLoop
-from canary.schedule.plan import Cell, PartitionKey
 from canary.schedule.schedule import Tick, schedules_of
+from fivenines_core.wire.confirmation import ConfirmationRequest
 
 REFRESH_SECONDS = 10.0
 QUARANTINE_POLL_SECONDS = 0.25
@@ -53,22 +53,21 @@ class TableWorker:
                 group.create_task(self._run_table_probes(probed_table, group.create_task))
                 group.create_task(remove_old_items(self.components, probed_table))
 
-    def keys_of(self, endpoint: str) -> tuple[PartitionKey, ...]:
-        """Return the partition keys that are probed at an endpoint; none before probing has begun."""
-        prober = self._prober_by_endpoint.get(endpoint)
-        return prober.keys if prober else ()
+    def on_failure(self, request: ConfirmationRequest, confirmer: Confirmer) -> None:
+        """Add a cell that has failed to the close watch, and repeat its probe at once if ``confirmer`` accepts."""
+        now, prober = monotonic(), self._prober_by_endpoint.get(request.endpoint)
+        if (confirmation := confirmer.accept(request, prober.keys if prober else (), now)) is not None:
+            self._confirm(confirmation, now)
+        if (cell := confirmer.cell(request)) is not None:
+            self.components.close_watch.failed(cell, request.address, now)
+            self._close_watch_wakeup.set()
 
-    def confirm(self, confirmation: Confirmation, now: float) -> None:
+    def _confirm(self, confirmation: Confirmation, now: float) -> None:
         """Repeat a probe at once."""
         if prober := self._prober_by_endpoint.get(confirmation.cell.endpoint):
             probe = prober.prepare(Tick(confirmation.cell, next(self._extra_number), now), confirmation=confirmation)
             if probe is not None:
                 prober.start(probe)
-
-    def watch_closely(self, cell: Cell, address: str | None, now: float) -> None:
-        """Add a cell that has failed in any zone to the close watch."""
-        self.components.close_watch.failed(cell, address, now)
-        self._close_watch_wakeup.set()
 
     def close(self) -> None:
         """Close the sockets that no task owns."""
@@ -126,5 +125,5 @@ class TableWorker:
                 await self._close_watch_wakeup.wait()
             now = monotonic()
             for confirmation in close_watch.due(now):
-                self.confirm(confirmation, now)
+                self._confirm(confirmation, now)
             await asyncio.sleep(WATCH_POLL_SECONDS)

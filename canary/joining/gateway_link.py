@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 import socket
 import ssl
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from time import monotonic
 from urllib.parse import quote, urlsplit
 
@@ -21,7 +21,7 @@ from canary.client.tls import tls_context
 from canary.client.trace import AttemptFailed
 from canary.config.connection import ProxySettings
 from canary.joining.addresses import proxy_for
-from canary.reporting.http import bearer
+from canary.reporting.collector_link import CollectorLink
 from fivenines_core.io.certificates import unverified_context
 from fivenines_core.model.join_token import pin_of
 from fivenines_core.model.plain_text import one_line, shorten
@@ -69,12 +69,10 @@ class GatewayLink:
         self.url = address.url
         self.pin: str | None = address.pin
         self._host, self._port = parts.hostname or "", parts.port or 443
-        self._path = parts.path + ASSIGNMENT_PATH
-        self._headers = f"Host: {parts.netloc}\r\n{bearer(secret)}\r\n"
         proxy = proxy_for(self._host, self._port, environ)
         self._proxy = Proxy(proxy, ProxySettings()) if proxy else None
         self._any_certificate = unverified_context()
-        self._connection: HttpConnection | None = None
+        self._link = CollectorLink(address.url, lambda: secret, self.dial)
 
     async def dial(self) -> HttpConnection:
         """Return a new connection, with an accepted certificate. Raises :class:`GatewayError`."""
@@ -89,25 +87,22 @@ class GatewayLink:
 
     async def fetch(self, digest: str, wait_seconds: float) -> tuple[AssignmentUpdate, float]:
         """Wait for an assignment with another digest. Return the response, and the seconds of its round trip."""
-        if self._connection is None or not self._connection.usable or self.pin is None:
+        if self.pin is None:
             self.close()
-            self._connection = await self.dial()
-            self._connection.max_body_bytes = MAX_ASSIGNMENT_BYTES
-        request = f"GET {self._path}?digest={quote(digest, safe='')}&wait={wait_seconds:g} HTTP/1.1\r\n{self._headers}"
-        began = monotonic()
+        connection = await self._link.connect()
+        connection.max_body_bytes = MAX_ASSIGNMENT_BYTES
+        path, began = f"{ASSIGNMENT_PATH}?digest={quote(digest, safe='')}&wait={wait_seconds:g}", monotonic()
         try:
-            response = await _request(self._connection, request.encode(), wait_seconds + RESPONSE_SECONDS)
+            async with _response_begins_within(wait_seconds + RESPONSE_SECONDS, connection):
+                response = await self._link.request(path, DOWNLOAD_SECONDS)
         except (OSError, MalformedHttp) as error:
-            self.close()
             raise self._unreachable(error) from error
         update = self._decode(response)
         return update, monotonic() - began - update.waited_seconds
 
     def close(self) -> None:
         """Close the connection that ``fetch`` keeps."""
-        if self._connection is not None:
-            self._connection.abort()
-            self._connection = None
+        self._link.close()
 
     async def _connect(self, tls: ssl.SSLContext) -> HttpConnection:
         try:
@@ -167,16 +162,17 @@ async def _open_any_address(host: str, port: int) -> socket.socket:
     return await open_tcp(loop, last, port)
 
 
-async def _request(connection: HttpConnection, request: bytes, begin_seconds: float) -> Response:
-    """Return the response, which must begin within ``begin_seconds`` but may then take long on a slow link."""
-    async with asyncio.timeout(DOWNLOAD_SECONDS) as timeout:
+@contextlib.asynccontextmanager
+async def _response_begins_within(seconds: float, connection: HttpConnection) -> AsyncIterator[None]:
+    """Raise ``TimeoutError`` unless a response begins in time. It may then take long on a slow link."""
+    async with asyncio.timeout(None) as timeout:
 
         def give_up_if_silent() -> None:
             if not connection.has_response_begun:
                 timeout.reschedule(0)
 
-        timer = asyncio.get_running_loop().call_later(begin_seconds, give_up_if_silent)
+        timer = asyncio.get_running_loop().call_later(seconds, give_up_if_silent)
         try:
-            return await connection.request(request)
+            yield
         finally:
             timer.cancel()

@@ -14,9 +14,9 @@ from pydantic import BaseModel
 
 from canary.client.tls import tls_context
 from canary.config import CanaryConfig, EndpointConfig, PathHop
+from canary.config.secret_files import renewed_secret
 from canary.config.share import SETTING_GROUPS, Share
 from canary.config.tables import tables
-from canary.dynamodb.store import renewed_secret, signer_of
 from canary.joining.parts import PartReader, Unusable, too_old
 from canary.joining.permissions import Permissions
 from canary.kinds.kind import Kind
@@ -125,6 +125,8 @@ class _Builder:
         (table,) = tables(CanaryConfig().model_copy(update=self.settings | {"endpoints": (endpoint,)}))
         if table.key.use_sdk_lookup or not table.key.is_explicit:  # it would sign with this machine's own AWS key
             self._permissions.require_variable("AWS_SECRET_ACCESS_KEY")
+        from canary.dynamodb.store import signer_of  # noqa: PLC0415 -- only for tables
+
         self._prepare(endpoint, partial(signer_of, table))
         return endpoint
 

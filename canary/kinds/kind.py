@@ -5,7 +5,7 @@ from time import monotonic
 from typing import Any, ClassVar
 from urllib.parse import SplitResult, urlsplit
 
-from canary.client.pooled_attempt import record_failure
+from canary.client.attempt import record_failure
 from canary.client.probe import HostTools, Probe
 from canary.client.trace import AttemptFailed, Trace
 from canary.config.checks import Check

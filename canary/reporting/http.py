@@ -1,17 +1,14 @@
 """Send batches of results to one collector over a persistent HTTP connection (shell)."""
 
-import asyncio
 import json
 import logging
 import ssl
 from collections.abc import Callable
 from time import monotonic
-from urllib.parse import urlsplit
 
-from canary.client.connection import HttpConnection
 from canary.client.response import MalformedHttp, Response
 from canary.reporting.backlog import BoundBatch
-from canary.reporting.dialing import Dial, dial_directly
+from canary.reporting.collector_link import CollectorLink, Dial, dial_directly
 from canary.reporting.older_collectors import NEWER_FIELDS, refused_field, without_fields
 from canary.reporting.transport import SendResult
 from fivenines_core.model.masking import without_secrets
@@ -23,6 +20,8 @@ CONNECT_TIMEOUT_SECONDS = 1.0
 POST_TIMEOUT_SECONDS = 3.0
 MIN_BYTES_PER_SECOND = 32_768
 """A large batch gets more time, or a backlog could never be sent over a slow link."""
+BATCH_HEADERS = "Content-Type: application/json\r\nDurability: relaxed\r\n"
+"""With relaxed durability, successes need not be synced before the response."""
 REJECTION_STATUSES = frozenset({400, 413, 422})
 NOT_STORED_ERRORS = frozenset({"busy", "unauthorized", "revoked", "wrong_location"})
 """Error codes that guarantee the batch was not stored. After ``storage_unavailable`` it may still have been."""
@@ -44,33 +43,23 @@ class HttpTransport:
         tls: Callable[[], ssl.SSLContext] | None = None,
         dial: Dial | None = None,
     ) -> None:
-        parts = urlsplit(url)
         self.name = without_secrets(url)
-        self._dial = dial or dial_directly(url, tls, CONNECT_TIMEOUT_SECONDS)
-        self._token = token
-        path = parts.path.rstrip("/")
-        self._post_head = (
-            f"POST {path}/v1/batches HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
-            "Durability: relaxed\r\n"  # successes need not be synced before the response
-        )
-        self._ready_head = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n"
-        self._connection: HttpConnection | None = None
+        self._link = CollectorLink(url, token, dial or dial_directly(url, tls, CONNECT_TIMEOUT_SECONDS))
         self._refused_at: dict[str, float] = {}
         self._last_status = 200
 
     async def offer(self, bound: BoundBatch) -> SendResult:
         """POST the batch. If no connection can be opened, it is certainly not stored."""
         try:
-            connection = await self._ensure_connection()
+            await self._link.connect()
         except OSError as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.NOT_TAKEN
         omitted = [name for name, at in self._refused_at.items() if monotonic() - at < OLD_COLLECTOR_SECONDS]
         body = encode_batch(without_fields(bound.batch, omitted)) if omitted else bound.body
-        request = f"{self._post_head}{bearer(self._token())}Content-Length: {len(body)}\r\n\r\n".encode() + body
+        timeout_seconds = POST_TIMEOUT_SECONDS + len(body) / MIN_BYTES_PER_SECOND
         try:
-            async with asyncio.timeout(POST_TIMEOUT_SECONDS + len(body) / MIN_BYTES_PER_SECOND):
-                response = await self._send(connection, request)
+            response = await self._link.request("/v1/batches", timeout_seconds, body, BATCH_HEADERS)
         except (OSError, MalformedHttp) as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.IN_DOUBT
@@ -84,16 +73,14 @@ class HttpTransport:
     async def probe(self) -> bool:
         """Return True if the collector's ``/ready`` responds with 200."""
         try:
-            connection = await self._ensure_connection()
-            async with asyncio.timeout(POST_TIMEOUT_SECONDS):
-                request = f"{self._ready_head}{bearer(self._token())}\r\n".encode()
-                return (await self._send(connection, request)).status == 200
+            await self._link.connect()
+            return (await self._link.request("/ready", POST_TIMEOUT_SECONDS)).status == 200
         except (OSError, MalformedHttp):
             return False
 
     async def close(self) -> None:
         """Close the persistent connection."""
-        self._abort()
+        self._link.close()
 
     def _interpret(self, response: Response) -> SendResult:
         previous, self._last_status = self._last_status, response.status
@@ -105,31 +92,6 @@ class HttpTransport:
         if response.status in REJECTION_STATUSES:
             return SendResult.REFUSED
         return SendResult.NOT_TAKEN if _error_code(text) in NOT_STORED_ERRORS else SendResult.IN_DOUBT
-
-    async def _ensure_connection(self) -> HttpConnection:
-        """Return the open connection, or a new one. Raises OSError."""
-        if self._connection is not None and self._connection.usable:
-            return self._connection
-        self._abort()
-        self._connection = await self._dial()
-        return self._connection
-
-    async def _send(self, connection: HttpConnection, request: bytes) -> Response:
-        try:
-            return await connection.request(request)
-        except BaseException:
-            self._abort()
-            raise
-
-    def _abort(self) -> None:
-        if self._connection is not None:
-            self._connection.abort()
-            self._connection = None
-
-
-def bearer(token: str | None) -> str:
-    """Return the ``Authorization`` header line, or an empty string without a token."""
-    return f"Authorization: Bearer {token}\r\n" if token else ""
 
 
 def _error_code(text: str) -> str:

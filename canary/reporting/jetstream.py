@@ -1,10 +1,11 @@
 """Publish batches of results to NATS JetStream, which acknowledges them once they are stored (shell).
 
 The message id is the batch's identity, so the server drops a resent batch within its deduplication window, and the
-collector drops it after that. Requires the ``nats`` extra.
+collector drops it after that. Requests to confirm a failure arrive over NATS too. Requires the ``nats`` extra.
 """
 
 import asyncio
+import contextlib
 import logging
 import zlib
 from collections import Counter
@@ -14,13 +15,16 @@ import msgspec
 
 from canary.config.transport import JetStreamConfig
 from canary.reporting.backlog import BoundBatch
+from canary.reporting.confirmation_requests import RETRY_SECONDS, RequestHandler
 from canary.reporting.older_collectors import without_fields
 from canary.reporting.transport import SendResult
-from fivenines_core.io.nats_access import connect
+from fivenines_core.io.nats_access import connect, require_packages
 from fivenines_core.wire.codec import Batch, encode_batch
+from fivenines_core.wire.confirmation import SUBJECT, decode_confirmation_requests
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
+    from nats.aio.msg import Msg
     from nats.js.client import JetStreamContext
 
 logger = logging.getLogger("canary")
@@ -38,6 +42,7 @@ class JetStreamTransport:
     """Sends batches to JetStream. It connects on first use, and again after a lost connection."""
 
     def __init__(self, config: JetStreamConfig) -> None:
+        require_packages(config, "canary.jetstream")
         self.name = f"jetstream:{config.stream}"
         self._config = config
         self._client: Client | None = None
@@ -116,3 +121,43 @@ class JetStreamTransport:
 
     async def _log_error(self, error: Exception) -> None:
         logger.debug("%s: %r", self.name, error)
+
+
+class JetStreamConfirmationSource:
+    """Subscribes to the requests that collectors publish over core NATS, which does not store them."""
+
+    def __init__(self, config: JetStreamConfig) -> None:
+        self._config = config
+
+    async def run(self, on_request: RequestHandler) -> None:
+        """Subscribe until cancelled, reconnecting after a lost connection."""
+        from nats.errors import Error  # noqa: PLC0415 - an extra
+
+        while True:
+            try:
+                await self._listen(on_request)
+            except (Error, OSError) as error:
+                logger.debug("no asks of %s: %r", self._config.servers, error)
+            await asyncio.sleep(RETRY_SECONDS)
+
+    async def _listen(self, on_request: RequestHandler) -> None:
+        closed = asyncio.Event()
+
+        async def on_message(message: "Msg") -> None:
+            with contextlib.suppress(ValueError):
+                for request in decode_confirmation_requests(message.data).asks:
+                    on_request(request)
+
+        async def on_closed() -> None:
+            closed.set()
+
+        client = await connect(self._config, error_cb=_log_error, closed_cb=on_closed)
+        try:
+            await client.subscribe(SUBJECT, cb=on_message)
+            await closed.wait()
+        finally:
+            await client.close()
+
+
+async def _log_error(error: Exception) -> None:
+    logger.debug("NATS: %r", error)

@@ -4,7 +4,7 @@ Probe metrics are kept per *cell*: a combination of endpoint, operation and conn
 """
 
 from collections import Counter as Sum
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
@@ -12,6 +12,7 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from canary.reporting.probe_stats import DurationHistogram, ProbeStats
+from canary.reporting.spool import Spool
 from canary.schedule.plan import Cell
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.wire.observation import Level
@@ -137,6 +138,13 @@ class Metrics:
         for by_cell in (self._probes.attempts, self._probes.calls, self._probes.confirmations):
             for cell in [cell for cell in by_cell if cell.endpoint not in names]:
                 del by_cell[cell]
+
+    def export_host(self, name: str, spool: Spool, is_recused: Callable[[], bool]) -> None:
+        """Export a host's gauges, which are read at each scrape."""
+        self.queue.labels(name).set_function(lambda: len(spool))
+        self.in_doubt.labels(name).set_function(lambda: spool.in_doubt)
+        self.recused.labels(name).set_function(is_recused)
+        self.quarantined.labels(name).set(0)
 
     def export_confirmation_counts(self, counts: Sequence[Mapping[str, int]]) -> None:
         """Export each host's counts of confirmation requests by result."""

@@ -4,7 +4,9 @@ The spool queues results until a collector has acknowledged them.
 """
 
 import logging
+import random
 import ssl
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -14,18 +16,15 @@ from canary.reporting.backlog import BoundBatch, MemoryStore, SpoolStorage
 from canary.reporting.confirmation_requests import (
     ConfirmationSource,
     HttpConfirmationSource,
-    JetStreamConfirmationSource,
 )
 from canary.reporting.counts import BatchContent
 from canary.reporting.http import HttpTransport
-from canary.reporting.jetstream import JetStreamTransport
 from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
 from canary.reporting.transport import Transport
 from canary.schedule.plan import Host
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.full_disk import unless_disk_full
-from fivenines_core.io.nats_access import require_packages
 
 logger = logging.getLogger("canary")
 
@@ -60,6 +59,11 @@ class ResultTransport:
             self.spool.add(BatchContent(unobserved=missed), None, now)
 
 
+def new_boot_id() -> str:
+    """Return a unique id for one run of a host."""
+    return f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"
+
+
 def build_result_transport(config: CanaryConfig, host: Host, boot: str, token: Secret) -> ResultTransport:
     """Build the host's spool, and its transports to the configured collectors."""
     return spool_for(config, host, boot, build_transports(config, token, host.rank))
@@ -90,7 +94,8 @@ def build_transports(config: CanaryConfig, token: Secret, rank: int) -> list[Tra
     Raises ``ValueError`` when JetStream is configured and its client is not installed.
     """
     if config.jetstream is not None:
-        require_packages(config.jetstream, "canary.jetstream")
+        from canary.reporting.jetstream import JetStreamTransport  # noqa: PLC0415 -- only for JetStream
+
         return [JetStreamTransport(config.jetstream)]
     urls = config.collectors
     first = rank % len(urls)
@@ -103,6 +108,8 @@ def confirmation_sources(config: CanaryConfig, token: Secret) -> list[Confirmati
     if not config.confirm_probes_per_minute:
         return []
     if config.jetstream is not None:
+        from canary.reporting.jetstream import JetStreamConfirmationSource  # noqa: PLC0415 -- only for JetStream
+
         return [JetStreamConfirmationSource(config.jetstream)]
     tls = _tls(config)
     return [HttpConfirmationSource(url, token, tls) for url in config.collectors]

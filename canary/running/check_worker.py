@@ -22,10 +22,10 @@ from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult, Recorder
 from canary.running.retry_sender import RetrySender
 from canary.schedule.burst_limit import BurstLimit
-from canary.schedule.extra_probes import Confirmation
+from canary.schedule.confirmations import Confirmation
 from canary.schedule.open_loop import OpenLoop
 from canary.schedule.plan import Host
-from canary.schedule.probe_slots import ProbeSlots, Slot, probe_capacity
+from canary.schedule.probe_slots import ProbeSlot, ProbeSlots, probe_capacity
 from canary.schedule.schedule import Missed, Schedule, Tick, schedules_of
 from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.open_files import file_limit
@@ -257,7 +257,7 @@ class CheckWorker:
             await asyncio.wait(between)
 
 
-def _cut_short(slot: "Slot[asyncio.Task[None]]") -> None:
+def _cut_short(slot: "ProbeSlot[asyncio.Task[None]]") -> None:
     """Cancel an evicted probe. It finds its slot without a holder, and so knows why."""
     task, slot.holder = slot.holder, None
     if task is not None:

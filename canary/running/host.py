@@ -1,35 +1,32 @@
 """One canary host: an independent sender of probes, with its own connections, self-check and spool (shell)."""
 
 import asyncio
-import random
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from time import monotonic
 
-from canary.client.attempt import HttpClient
 from canary.client.clock import Clock
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
 from canary.client.path import PathMap
-from canary.client.pool import ConnectionPool
-from canary.client.resolver import Resolver
-from canary.client.tls import tls_context
 from canary.config import CanaryConfig
-from canary.dynamodb.history import WriteHistory
-from canary.dynamodb.host_parts import HostComponents
-from canary.dynamodb.store import ProbedTable, renewed_secret
-from canary.dynamodb.worker import TableWorker
+from canary.config.secret_files import renewed_secret
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.counts import ResultCounts
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import ReportTimer
 from canary.reporting.recorder import Recorder
 from canary.reporting.reporter import Reporter
-from canary.reporting.transport_setup import ResultTransport, Secret, build_result_transport, confirmation_sources
+from canary.reporting.transport_setup import (
+    ResultTransport,
+    Secret,
+    build_result_transport,
+    confirmation_sources,
+    new_boot_id,
+)
 from canary.running.check_worker import CheckWorker
-from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
+from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Host, cells
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.io.restarts import keep_running
@@ -59,15 +56,15 @@ class Surroundings:
 
 
 class CanaryHost:
-    """The components of one host. All but ``tables`` last for the whole run, also when the settings change."""
+    """The components of one host. They last for the whole run, also when the settings change."""
 
     def __init__(
         self, config: CanaryConfig, host: Host, surroundings: Surroundings, paths: PathMap, ticker: LagTicker
     ) -> None:
         self.host = host
         self._surroundings = surroundings
-        self._network = network = Network(
-            Component(host.name, host.zone, "canary"), surroundings.faults, paths, boot_id := _new_boot_id()
+        self.network = network = Network(
+            Component(host.name, host.zone, "canary"), surroundings.faults, paths, boot_id := new_boot_id()
         )
         self.clock = clock = Clock(lambda: network.skew_seconds, surroundings.utc_now)
         token = renewed_secret(config.collector_token_file, "collector_token_file")
@@ -87,7 +84,7 @@ class CanaryHost:
             peers=config.peers,
         )
         self.selfcheck.has_tables = bool(config.endpoints)
-        self._recorder = Recorder(
+        self.recorder = Recorder(
             host,
             clock=clock,
             paths=paths,
@@ -100,20 +97,20 @@ class CanaryHost:
         )
         self.confirmer = Confirmer(host.zone, cells(config), config.confirm_probes_per_minute)
         self._confirmation_sources = surroundings.confirmations(config, token)
-        host_count = len(surroundings.all_hosts)
+        surroundings.metrics.export_host(host.name, self.transport.spool, lambda: self.selfcheck.recused)
         self._checks = CheckWorker(
             config,
             host,
-            host_count,
+            len(surroundings.all_hosts),
             network=network,
             clock=clock,
-            recorder=self._recorder,
+            recorder=self.recorder,
             stood_still=ticker.stood_still,
         )
-        self.tables: TableWorker | None = None
+        self.on_table_failure: Callable[[ConfirmationRequest, Confirmer], None] | None = None
 
     async def run(self) -> None:
-        """Run the checks and deliver all results until cancelled. The caller runs and closes ``tables``."""
+        """Run the checks and deliver all results until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(keep_running(f"self-check of {self.host.name}", self.selfcheck.run))
             group.create_task(self.reporter.run())
@@ -128,58 +125,21 @@ class CanaryHost:
     def apply(self, config: CanaryConfig, paths: PathMap) -> None:
         """Switch to the checks of ``config``, and send the report at once."""
         self._checks.apply(config)  # first, because only this can fail
-        self._recorder.apply(paths, config.inventory)
-        self._network.paths = paths
+        self.recorder.apply(paths, config.inventory)
+        self.network.paths = paths
         self.selfcheck.has_tables = bool(config.endpoints)
         counts = self.confirmer.counts
         self.confirmer = Confirmer(self.host.zone, cells(config), config.confirm_probes_per_minute)
         self.confirmer.counts = counts
         self.reporter.flush_now()
 
-    def build_table_worker(self, config: CanaryConfig, tables: tuple[ProbedTable, ...]) -> TableWorker:
-        """Set ``tables`` to a new worker, which writes its items as a new run of the process would, and return it."""
-        resolver, pool = Resolver(config.resolver, config.domain_resolvers), ConnectionPool()
-        tls = tls_context(str(config.ca_file) if config.ca_file else None)
-        history = WriteHistory(
-            _new_boot_id(),
-            first_version=int(self.clock.wall() * 1000),
-            began=monotonic(),
-            eventual_age_seconds=config.eventual_age_seconds,
-        )
-        components = HostComponents(
-            config=config,
-            host=self.host,
-            all_hosts=self._surroundings.all_hosts,
-            history=history,
-            resolver=resolver,
-            pool=pool,
-            client=HttpClient(resolver, self._network, pool, tls),
-            clock=self.clock,
-            tables=tables,
-            recorder=self._recorder,
-            quarantine=Quarantine(config.extra_probes_per_second),
-            close_watch=CloseWatch(config.close_probes_per_second),
-            selfcheck=self.selfcheck,
-        )
-        self.tables = TableWorker(components)
-        return self.tables
-
     def on_confirmation_request(self, request: ConfirmationRequest) -> None:
-        """Handle a collector's report that a probe has failed.
-
-        If the probe failed in another zone, repeat it from this host. If the probe was of a table, also add its cell
-        to the close watch, whichever zone it failed in.
-        """
-        now, tables = monotonic(), self.tables
-        confirmation = self.confirmer.accept(request, tables.keys_of(request.endpoint) if tables else (), now)
-        if request.operation is OperationClass.CHECK:
-            if confirmation is not None:
-                self._checks.confirm(request.endpoint, confirmation.address)
-        elif tables is not None:
-            if confirmation is not None:
-                tables.confirm(confirmation, now)
-            if (cell := self.confirmer.cell(request)) is not None:
-                tables.watch_closely(cell, request.address, now)
+        """Handle a collector's report that a probe has failed: repeat it, if it failed in another zone."""
+        is_check = request.operation is OperationClass.CHECK
+        if not is_check and self.on_table_failure:
+            self.on_table_failure(request, self.confirmer)
+        elif (confirmation := self.confirmer.accept(request, (), monotonic())) and is_check:
+            self._checks.confirm(request.endpoint, confirmation.address)
 
     def close(self) -> None:
         """Close the checks' sockets that no task owns."""
@@ -188,7 +148,3 @@ class CanaryHost:
     def _health(self) -> Health | None:
         health = self.selfcheck.health()
         return health and self._report_timer.attach(health, self._surroundings.report(), monotonic())
-
-
-def _new_boot_id() -> str:
-    return f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"

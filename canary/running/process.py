@@ -3,8 +3,8 @@
 The process runs several canary *hosts*. A host is not a machine but an independent sender of probes. Each host has its
 own connections, its own health check (the self-check) and its own queue of unsent results (the spool).
 
-This module adds the admin server to them. :mod:`canary.running.zone` runs the hosts, :mod:`canary.running.check_worker` and
-:mod:`canary.dynamodb.worker` send the probes, and :mod:`canary.reporting.reporter` delivers the results to a collector.
+This module adds the admin server to them. :mod:`canary.running.zone` runs the hosts, :mod:`canary.running.check_worker`
+sends the probes, and :mod:`canary.reporting.reporter` delivers the results to a collector.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from prometheus_client import CollectorRegistry
 
 from canary.client.faults import Fault
 from canary.config import CanaryConfig
-from canary.dynamodb.store import renewed_secret
+from canary.config.secret_files import renewed_secret
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import build_report

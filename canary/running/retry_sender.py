@@ -11,7 +11,7 @@ from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.reporting.recorder import ProbeResult
 from canary.schedule.check_retries import CheckRetries
-from canary.schedule.extra_probes import Confirmation
+from canary.schedule.confirmations import Confirmation
 from canary.schedule.known_checks import record_checks
 from canary.schedule.retry_journal import RetryJournal
 from canary.schedule.retry_policy import Trigger

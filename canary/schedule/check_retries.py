@@ -15,7 +15,7 @@ from collections.abc import Container, Iterable
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck, Check
 from canary.config.names import format_address, host_and_port
-from canary.schedule.extra_probes import Confirmation
+from canary.schedule.confirmations import Confirmation
 from canary.schedule.plan import cells
 from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, RetrySettings, Trigger
 from canary.schedule.retry_state import RetryState

@@ -21,7 +21,7 @@ def probe_capacity(file_limit: int, *, pooled_connections: int, host_count: int)
 
 
 @dataclass(slots=True, eq=False)
-class Slot(Generic[T]):
+class ProbeSlot(Generic[T]):
     """The files held by one probe of ``check``. ``holder`` is for the caller's use."""
 
     check: str
@@ -36,19 +36,19 @@ class ProbeSlots(Generic[T]):
     def __init__(self, capacity: int) -> None:
         self.capacity = capacity
         self._used = 0
-        self._slots: dict[Slot[T], None] = {}
+        self._slots: dict[ProbeSlot[T], None] = {}
         """In the order of their start."""
-        self._latest: dict[str, Slot[T]] = {}
-        self._slow: dict[str, Slot[T]] = {}
+        self._latest: dict[str, ProbeSlot[T]] = {}
+        self._slow: dict[str, ProbeSlot[T]] = {}
         """The latest slot of each slow check."""
 
     def acquire(
         self, check: str, files: int, timeout_seconds: float, at: float
-    ) -> tuple[Slot[T] | None, list[Slot[T]]]:
+    ) -> tuple[ProbeSlot[T] | None, list[ProbeSlot[T]]]:
         """Return the slot for a probe, or None if it must be skipped, and the slots whose probes must end for it."""
         if (waiting := self._latest.get(check)) and at - waiting.since >= SLOW_SECONDS:
             self._slow[check] = waiting
-        evicted: list[Slot[T]] = []
+        evicted: list[ProbeSlot[T]] = []
         if self._used + files > self.capacity // 2:
             if check in self._slow:
                 if not self._has_turn(self._slow[check], timeout_seconds, at):
@@ -57,14 +57,14 @@ class ProbeSlots(Generic[T]):
                 evicted = self._evict(self._used + files - self.capacity, at)
                 if not evicted:
                     return None, []
-        slot = self._latest[check] = Slot(check, files, at)
+        slot = self._latest[check] = ProbeSlot(check, files, at)
         self._slots[slot] = None
         self._used += files
         if check in self._slow:
             self._slow[check] = slot
         return slot, evicted
 
-    def release(self, slot: Slot[T], at: float) -> None:
+    def release(self, slot: ProbeSlot[T], at: float) -> None:
         """Free the files of a probe that has ended. An evicted slot is free already."""
         if slot not in self._slots:
             return
@@ -81,13 +81,13 @@ class ProbeSlots(Generic[T]):
         """Stop counting a removed or replaced check as slow."""
         self._slow.pop(check, None)
 
-    def _has_turn(self, last: Slot[T], timeout_seconds: float, at: float) -> bool:
+    def _has_turn(self, last: ProbeSlot[T], timeout_seconds: float, at: float) -> bool:
         """Space each slow check's probes so that together they fit into their share, even if all of them time out."""
         share = self.capacity * 7 / 8
         spacing = timeout_seconds * last.files * len(self._slow) / share
         return self._used + last.files <= share and at - last.since >= spacing
 
-    def _evict(self, files: int, at: float) -> list[Slot[T]]:
+    def _evict(self, files: int, at: float) -> list[ProbeSlot[T]]:
         """Free that many files, or none. The youngest slow probes go, because the oldest are about to have a result."""
         evicted = []
         for slot in reversed(self._slots):

@@ -9,6 +9,7 @@ import logging
 import math
 import os
 import time
+from collections import deque
 from collections.abc import Callable, Collection, Mapping
 from time import monotonic
 
@@ -54,6 +55,8 @@ class LagTicker:
         self._expected = 0.0
         self._suspended = suspended_seconds()
         self._worst_ms: dict[str, float] = {}
+        self._recent_ms = deque([0.0], maxlen=round(1 / LAG_TICK_SECONDS) + 1)
+        """The lag of each tick of the last second, and of the tick that is due next."""
 
     async def run(self) -> None:
         """Measure the lag until cancelled."""
@@ -61,6 +64,7 @@ class LagTicker:
             self._expected = monotonic() + LAG_TICK_SECONDS
             await asyncio.sleep(LAG_TICK_SECONDS)
             self._record_lag(monotonic())
+            self._recent_ms.append(0.0)
 
     def _record_lag(self, now: float) -> None:
         slept = max(0.0, suspended_seconds() - self._suspended)
@@ -68,6 +72,7 @@ class LagTicker:
         # The suspension happened at some point since the last tick.
         self._log.record(self._expected - (LAG_TICK_SECONDS if slept > LAG_TICK_SECONDS else 0.0), now, slept)
         lag_ms = max(0.0, (now - self._expected + slept) * 1000)
+        self._recent_ms[-1] = max(self._recent_ms[-1], lag_ms)
         for reader, worst in self._worst_ms.items():
             self._worst_ms[reader] = max(worst, lag_ms)
 
@@ -89,6 +94,10 @@ class LagTicker:
             return end - start
         self._record_lag(end)
         return max(0.0, end - start - self._log.lost_seconds(start, end, LONG_SECONDS))
+
+    def recent_seconds(self) -> float:
+        """Return the worst lag of the last second."""
+        return max(self._recent_ms) / 1000
 
     def worst_ms(self, reader: str) -> float:
         """Return the worst lag since this reader's last call."""

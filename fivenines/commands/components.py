@@ -8,7 +8,6 @@ from typing import Annotated
 
 import typer
 
-from canary.dynamodb.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
 from fivenines.commands.options import (
     ConfigOption,
@@ -159,7 +158,7 @@ def _serve(
     try:
         serve(kind, reloader, zone, region, listen)
     except ExceptionGroup as group:
-        if not isinstance(error := first_cause(group), OSError | ValueError | MissingPackage | MissingBotocore):
+        if not isinstance(error := first_cause(group), OSError | ValueError | MissingPackage):
             raise
         fail(f"fivenines: {error}")
 

@@ -14,7 +14,7 @@ from canary.reporting.absence import missed_probes
 from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import MIN_FLUSH_GAP_SECONDS
 from canary.schedule.check_retries import CheckRetries
-from canary.schedule.extra_probes import Confirmer
+from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Cell, Host, cells, groups, hosts, phases_of
 from canary.schedule.retry_policy import Trigger
 from canary.schedule.schedule import Schedule

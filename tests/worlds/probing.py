@@ -125,7 +125,7 @@ class CanaryProcess(Process):
         )
         ticker = selfcheck.LagTicker if self._watches_itself else _IdleTicker
         with patch.multiple(zone, CanaryHost=_QuietHost, LagTicker=ticker):
-            self._zone = _QuietZone(self._config, self.name, surroundings)
+            self._zone = zone.Zone(self._config, self.name, surroundings)
         if not self._watches_itself:
             self._zone.hosts[0].selfcheck._pause = _forever
         self._spawn(self._zone.run())
@@ -158,10 +158,6 @@ async def _forever(*_) -> None:
 
 class _IdleTicker(selfcheck.LagTicker):
     run = _forever
-
-
-class _QuietZone(zone.Zone):
-    _update_gauges = _forever
 
 
 class _QuietHost(CanaryHost):

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from canary.client import attempt, pooled_attempt, resolver
+from canary.client.attempt import record_failure
 from canary.client.classify import TIMEOUT_REASONS
 from canary.client.own_network import has_ipv6, has_network
-from canary.client.pooled_attempt import record_failure
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig

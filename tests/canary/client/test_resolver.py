@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from canary.client import resolver as resolver_module
-from canary.client.attempt import _host_header
+from canary.client.attempt import format_host_header
 from canary.client.resolver import Addresses, Resolver
 from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
@@ -98,4 +98,4 @@ async def test_a_name_server_that_keeps_silent_about_ipv6_delays_no_attempt(monk
 
 def test_an_ipv6_address_stands_in_brackets_in_the_host_header() -> None:
     endpoint = EndpointConfig(name="it", host="::1", port=0, tls=False)
-    assert [_host_header(endpoint, port) for port in (80, 5000)] == ["[::1]", "[::1]:5000"]
+    assert [format_host_header(endpoint, port) for port in (80, 5000)] == ["[::1]", "[::1]:5000"]

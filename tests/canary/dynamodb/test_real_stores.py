@@ -117,7 +117,7 @@ async def test_writes_reads_and_deletes_go_round_without_a_complaint(store: Stor
             for operation in ("write", "strong_read", "eventual_read", "query", "batch"):
                 seen.add((await canary.ask(OperationClass(operation), number))[0])
     finally:
-        canary.asker._pool.close()
+        canary.asker.pool.close()
     assert seen == {"PutItem", "DeleteItem", "GetItem", "Query", "BatchGetItem"}
 
 
@@ -130,14 +130,14 @@ async def test_two_zones_read_each_others_items_without_a_complaint(store: Store
         await reader.ask(OperationClass.STRONG_READ, number)
         await reader.ask(OperationClass.EVENTUAL_READ, number)
     for canary in (writer, reader):
-        canary.asker._pool.close()
+        canary.asker.pool.close()
 
 
 async def test_the_control_plane_describes_and_lists(store: Store) -> None:
     """Two descriptions, then a list."""
     canary = Canary(store)
     names = [(await canary.ask(OperationClass.CONTROL, number))[0] for number in range(3)]
-    canary.asker._pool.close()
+    canary.asker.pool.close()
     assert sorted(names) == ["DescribeTable", "DescribeTable", "ListTables"]
 
 
@@ -146,5 +146,5 @@ async def test_transactions_are_written_and_read_whole(tmp_path: Path) -> None:
     with moto() as store:
         canary = Canary(store)
         names = [(await canary.ask(OperationClass.TRANSACTION, number))[0] for number in range(len(KEYS) * 4)]
-        canary.asker._pool.close()
+        canary.asker.pool.close()
     assert names == (["TransactWriteItems"] * len(KEYS) + ["TransactGetItems"] * len(KEYS)) * 2

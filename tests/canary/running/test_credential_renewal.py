@@ -9,10 +9,10 @@ import pytest
 
 from canary.client.tls import reloading_context
 from canary.config import CanaryConfig
+from canary.config.secret_files import renewed_secret
 from canary.config.transport import CollectorTlsConfig
 from canary.dynamodb import credentials
 from canary.dynamodb.signature import Signer
-from canary.dynamodb.store import renewed_secret
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.transport import SendResult
 from canary.reporting.transport_setup import build_transports

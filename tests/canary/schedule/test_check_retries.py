@@ -8,7 +8,7 @@ import pytest
 from canary.config import CanaryConfig
 from canary.kinds.http import HttpCheck
 from canary.schedule.check_retries import CheckRetries
-from canary.schedule.extra_probes import Confirmer
+from canary.schedule.confirmations import Confirmer
 from canary.schedule.known_checks import record_checks
 from canary.schedule.plan import cells
 from canary.schedule.retry_policy import Trigger

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from canary.config.transport import JetStreamConfig
-from canary.schedule.extra_probes import DUPLICATE_SECONDS, Confirmer
+from canary.schedule.confirmations import DUPLICATE_SECONDS, Confirmer
 from canary.schedule.plan import Cell, PartitionKey
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig

@@ -6,7 +6,7 @@ from statistics import median
 import pytest
 
 from canary.config import CanaryConfig
-from canary.schedule.extra_probes import CloseWatch
+from canary.dynamodb.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
 from cfa.detectors.store.recovery import clear_reason, successes_needed
 from cfa.statistics.objective import failure_ratio_upper_bound

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 
 from canary.client.faults import Fault
-from canary.client.pooled_attempt import PooledAttempt
+from canary.dynamodb.pooled_attempt import PooledAttempt, prepare_attempt
 from fivenines_core.wire.observation import Connection, Phase
 from tests.canary.client.attempt_bench import Bench, bench
 
@@ -12,7 +12,7 @@ from tests.canary.client.attempt_bench import Bench, bench
 async def landed(world: Bench, *, seconds: float = 2.0, meanwhile: Callable[[], None] = lambda: None) -> PooledAttempt:
     """A pooled attempt that has started and come to its end."""
     over = asyncio.Event()
-    pooled = world.asker.prepare(world.request(Connection.POOLED, seconds=seconds), over.set)
+    pooled = prepare_attempt(world.asker, world.request(Connection.POOLED, seconds=seconds), over.set)
     assert pooled is not None
     assert pooled.start()
     meanwhile()
@@ -46,7 +46,7 @@ async def test_a_pooled_attempt_fails_in_the_words_of_any_attempt() -> None:
         cut = (await landed(world)).trace("mine")
         assert cut.verdict is not None
         assert cut.verdict.reason in {"connection_closed", "connection_reset"}
-        pooled = world.asker.prepare(world.request(Connection.POOLED), lambda: None)
+        pooled = prepare_attempt(world.asker, world.request(Connection.POOLED), lambda: None)
         assert pooled is not None
         assert not pooled.start(), "no connection is open"
 
@@ -54,11 +54,11 @@ async def test_a_pooled_attempt_fails_in_the_words_of_any_attempt() -> None:
 async def test_what_takes_more_than_a_message_is_not_prepared() -> None:
     """Before the addresses are known, on fresh connections, under a fault, and when it is too late, nothing is started."""
     async with bench() as world:
-        assert world.asker.prepare(world.request(Connection.POOLED), lambda: None) is None
+        assert prepare_attempt(world.asker, world.request(Connection.POOLED), lambda: None) is None
         await world.ask(Connection.POOLED)
-        assert world.asker.prepare(world.request(Connection.FRESH), lambda: None) is None
-        late = world.asker.prepare(world.request(Connection.POOLED, seconds=0.0), lambda: None)
-        faulty = world.asker.prepare(world.request(Connection.POOLED), lambda: None)
+        assert prepare_attempt(world.asker, world.request(Connection.FRESH), lambda: None) is None
+        late = prepare_attempt(world.asker, world.request(Connection.POOLED, seconds=0.0), lambda: None)
+        faulty = prepare_attempt(world.asker, world.request(Connection.POOLED), lambda: None)
         assert late is not None
         assert faulty is not None
         await asyncio.sleep(0.05)

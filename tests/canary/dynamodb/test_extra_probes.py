@@ -4,17 +4,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.schedule.extra_probes import (
+from canary.dynamodb.extra_probes import (
     MAX_QUARANTINED,
     QUARANTINE_GAP_SECONDS,
     RECOVERY_SECONDS,
     WATCH_GAP_SECONDS,
     WATCH_SECONDS,
     CloseWatch,
-    Confirmation,
     Quarantine,
     QuarantineTarget,
 )
+from canary.schedule.confirmations import Confirmation
 from canary.schedule.plan import Cell, PartitionKey
 from fivenines_core.wire.observation import Connection, OperationClass
 
