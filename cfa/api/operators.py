@@ -17,7 +17,6 @@ from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.followers import needs_under
-from cfa.incidents.incident import Severity
 from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute, MuteKind, exact_services
 from cfa.messages.message import MessageContext
@@ -25,6 +24,7 @@ from cfa.messages.view import incident_view, message_view
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.time_zones import canonical_time_zone
+from fivenines_core.wire.incident import Severity
 
 MAX_ACTIONS_PER_MINUTE = 120
 STATUS_BY_REASON = {

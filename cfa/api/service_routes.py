@@ -16,7 +16,6 @@ from cfa.engine.engine import Engine
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.search import matches_search
 from cfa.messages.view import incident_view
-from cfa.services.blips import BLIP_HISTORY_SECONDS, blips_view, is_blip
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
@@ -27,6 +26,7 @@ from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
 
 BOARD_CACHE_SECONDS = 0.25
+BLIP_HISTORY_SECONDS = 30 * 86_400
 BLIPS_CACHE_SECONDS = 30.0
 """Listing blips reads a month of incidents, which is too much work for every scrape or page view."""
 MAX_INCIDENTS = 50
@@ -121,17 +121,15 @@ class ServicesApi:
         }
 
     async def _get_service(self, request: web.Request) -> web.Response:
-        board, name = await self.board(), request.match_info["name"]
+        name = request.match_info["name"]
+        blips = [blip for blip in await self._blips() if name in blip.services]
+        board = await self.board()
         if not (matches := board.find(names={name})):
             suggestions = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))
         limit = parse_page(request).stop if request.query.get("limit") else None
-        detail = service_detail(self._engine.evaluator, self.catalogue, board, matches[0], limit)
-        blips = [blip for blip in await self._blips() if name in blip.services]
         return json_response(
-            detail
-            | {"time_zone": self._engine.config.inventory.time_zone}
-            | blips_view(blips, self._engine.config.inventory)
+            service_detail(self._engine.evaluator, self.catalogue, board, matches[0], limit, blips=blips)
         )
 
     async def blip_counts(self) -> Counter[str]:
@@ -141,9 +139,9 @@ class ServicesApi:
     async def _blips(self) -> list[Incident]:
         """Return the blips of the last 30 days, newest first. New ones come from the evaluator, so they show at once."""
         if self._stored_blips is None or time.monotonic() - self._stored_blips[0] > BLIPS_CACHE_SECONDS:
-            stored = await self.incidents(self._engine.now() - BLIP_HISTORY_SECONDS, is_blip)
+            stored = await self.incidents(self._engine.now() - BLIP_HISTORY_SECONDS, lambda each: each.is_blip)
             self._stored_blips = (time.monotonic(), {blip.id: blip for blip in stored})
-        return _newest_first(filter(is_blip, (self._stored_blips[1] | self._live_incidents()).values()))
+        return _newest_first(each for each in (self._stored_blips[1] | self._live_incidents()).values() if each.is_blip)
 
     async def search(self, request: web.Request, state: str, since: float) -> web.Response:
         """Serve ``GET /v1/incidents`` when it has one of the :data:`SEARCH_PARAMETERS` parameters."""
@@ -156,7 +154,7 @@ class ServicesApi:
             return (
                 is_kind
                 and (until is None or incident.episodes[0].first_failure_at <= until)
-                and (blips is None or is_blip(incident) == (blips == "only"))
+                and (blips is None or incident.is_blip == (blips == "only"))
                 and (not service or service in self.catalogue.services_of(incident))
                 and matches_search(incident, text)
             )

@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
 from cfa.incidents.alert_status import OUTLASTED, AlertStatus
-from cfa.incidents.flapping import RETURNED
 from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, NotificationKind, Reported, Stage
+from fivenines_core.wire.flapping import RETURNED
 
 ACKNOWLEDGED, CHANGED = "acknowledged", "changed"
 

@@ -7,7 +7,6 @@ from cfa.delivery.comparison import Claim, Step
 from cfa.delivery.owed import IsFailing, Tracked
 from cfa.delivery.record import Record, remaining
 from cfa.incidents.alert_status import RESTORED, AlertStatus
-from cfa.incidents.flapping import RETURNED
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.lifecycle import close_incident
 from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification, NotificationKind, PagerEvent, Reported
@@ -16,6 +15,7 @@ from cfa.messages.narrowing import narrowed
 from cfa.messages.titles import title_of
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.flapping import RETURNED
 
 
 @dataclass(frozen=True, slots=True)

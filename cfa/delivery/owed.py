@@ -7,9 +7,10 @@ from cfa.delivery.comparison import Claim, Level
 from cfa.delivery.record import Record
 from cfa.delivery.routes import Routes, concerns
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.flapping import STAYS_DOWN
-from cfa.incidents.incident import LEARNED_LATE, AffectedService, Incident
+from cfa.incidents.incident import Incident
 from cfa.incidents.notification import LOG, Notification
+from fivenines_core.wire.flapping import STAYS_DOWN
+from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 
 IsFailing = Callable[[Incident, str], bool]
 Claims = dict[str, dict[str, Claim]]

@@ -17,11 +17,12 @@ from cfa.delivery.owed import IsFailing, Tracked
 from cfa.delivery.record import Record, remaining
 from cfa.delivery.routes import Routes
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.incident import LEARNED_LATE, AffectedService, Incident, IncidentEvent, alerts_of
+from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.notification import Notification, Reported
 from cfa.messages.titles import NO_INVENTORY
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 
 MAX_CLOSED_KEPT = 200
 MERGE_SECONDS = 10.0

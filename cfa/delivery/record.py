@@ -7,7 +7,6 @@ from typing import Self
 
 from cfa.delivery.comparison import ACKNOWLEDGED, CHANGED, Step
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.flapping import RETURNED, STAYS_DOWN
 from cfa.incidents.incident import alerts_of
 from cfa.incidents.notification import (
     FOLLOWS,
@@ -20,6 +19,7 @@ from cfa.incidents.notification import (
     Reported,
     Stage,
 )
+from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 
 _RANKS = {RETURNED: 1, JOINED: 2, FOLLOWS: 3, ACKNOWLEDGED: 4, CHANGED: 6, REMINDER: 7}
 """Of several reasons for an update, the message gives the first. Any other reason has rank 5."""

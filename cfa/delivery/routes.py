@@ -10,8 +10,9 @@ from cfa.config.destinations import (
     Route,
     destinations_by_name,
 )
-from cfa.incidents.incident import LEARNED_LATE, AffectedService, Incident, with_table_alias
+from cfa.incidents.incident import Incident, with_table_alias
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 from fivenines_core.wire.troubles import TroubleKind
 
 _TROUBLES_THAT_CAN_WAIT = (

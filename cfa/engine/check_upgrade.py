@@ -11,9 +11,10 @@ import numpy as np
 from cfa.detectors.checks.alert import Alert, AlertKind, AlertState, Failure
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
-from cfa.incidents.incident import FailureExample, Incident, alerts_of
+from cfa.incidents.incident import Incident, alerts_of
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import Subject, is_check
+from fivenines_core.wire.incident import FailureExample
 
 
 def move_check_incidents(evaluator: EvaluatorState) -> None:

@@ -24,7 +24,7 @@ from cfa.detectors.rules.detector import RuleDetector
 from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
 from cfa.incidents.followers import NeededService
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent, Severity
+from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
 from cfa.incidents.silence import expand_scope
 from cfa.incidents.triage import Evidence, Triage
 from cfa.statistics.burn_rate import burn_rate_severities
@@ -33,6 +33,7 @@ from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from cfa.statistics.versions import VersionHistory
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.incident import Severity
 
 if TYPE_CHECKING:
     from cfa.detectors.counters.request_failures import RequestFailureDetector

@@ -9,9 +9,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from cfa.incidents.incident import EventName, Incident, IncidentEvent, alerts_of
+from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
+from fivenines_core.wire.incident import EventName
 
 ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice"]
 RejectionReason = Literal[

@@ -4,9 +4,9 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.incident import Span
 from cfa.incidents.silence import Mute
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.incident import Span
 
 MAX_LAG_SECONDS = 180.0
 """A follower's page waits at most this long for a result of the service that it needs."""

@@ -14,8 +14,10 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
-from cfa.incidents.incident import (
-    SEVERITY_ORDER,
+from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.timeline import with_entry
+from fivenines_core.model.formatting import duration, time_of_day
+from fivenines_core.wire.incident import (
     AffectedService,
     BlastRadius,
     Category,
@@ -23,8 +25,6 @@ from cfa.incidents.incident import (
     EventName,
     FailureExample,
     Finding,
-    Incident,
-    IncidentEvent,
     IncidentEvidence,
     IncidentObservers,
     JobRuns,
@@ -34,8 +34,6 @@ from cfa.incidents.incident import (
     Side,
     TimelineEntry,
 )
-from cfa.incidents.timeline import with_entry
-from fivenines_core.model.formatting import duration, time_of_day
 from fivenines_core.wire.series import CutOff
 
 

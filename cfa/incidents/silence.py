@@ -17,9 +17,10 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, Self
 
-from cfa.incidents.incident import SEVERITY_ORDER, Severity, with_table_alias
+from cfa.incidents.incident import SEVERITY_ORDER, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.incident import Severity
 
 MuteKind = Literal["silence", "maintenance"]
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from cfa.incidents.incident import TimelineEntry
+from fivenines_core.wire.incident import TimelineEntry
 
 MAX_ENTRIES = 500
 FIRST_ENTRIES = 20

@@ -15,14 +15,15 @@ import msgspec
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.actions import ANNOTATIONS, OperatorAction
 from cfa.incidents.alert_status import OUTLASTED, RESTORED, AlertStatus, Cause
-from cfa.incidents.flapping import STAYS_DOWN
 from cfa.incidents.followers import Follower, NeededService, needs_under
-from cfa.incidents.incident import FIGURES, AffectedService, Incident, IncidentEvent, Severity
+from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.page_after import page_after
+from fivenines_core.wire.flapping import STAYS_DOWN
+from fivenines_core.wire.incident import AffectedService, Severity
 
 BROADER = "broader_than_silence"
 MANY_ALERTS = 100

@@ -7,8 +7,9 @@ from typing import Any, Self
 import msgspec
 
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.incident import AffectedService, EventName, Incident, IncidentEvent, TimelineEntry, alerts_of
+from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.timeline import with_entry
+from fivenines_core.wire.incident import AffectedService, EventName, TimelineEntry
 
 
 @dataclass(slots=True, kw_only=True)

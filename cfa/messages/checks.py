@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from cfa.incidents.incident import AffectedService, Incident
+from cfa.incidents.incident import Incident
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.messages.description import (
     Description,
@@ -18,6 +18,7 @@ from fivenines_core.model.formatting import duration, join_names, percent
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
+from fivenines_core.wire.incident import AffectedService
 
 MAX_ROWS = 10
 PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")

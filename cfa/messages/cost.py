@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
-from cfa.incidents.incident import AffectedService
 from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import budget_percent, duration
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.wire.incident import AffectedService
 
 
 def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]:

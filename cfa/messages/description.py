@@ -4,13 +4,14 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
-from cfa.incidents.incident import AffectedService, FailureExample, Incident
+from cfa.incidents.incident import Incident
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, ServiceRow
 from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.reasons import REASONS, phrase_of
 from fivenines_core.model.requests import short_request
+from fivenines_core.wire.incident import AffectedService, FailureExample
 
 MAX_NAMES = 3
 MAX_NAME_CHARS = 40

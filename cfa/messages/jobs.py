@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
-from cfa.incidents.incident import JobRuns
 from cfa.messages.description import Description, Situation
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact
 from fivenines_core.model.formatting import duration
+from fivenines_core.wire.incident import JobRuns
 
 RECENT_SECONDS = 10.0
 

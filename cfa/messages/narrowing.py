@@ -3,9 +3,10 @@
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from cfa.incidents.incident import CENTRE_CUT_OFF, AffectedService, Incident, IncidentEvidence
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.lifecycle import close_incident
 from cfa.statistics.objective import jeffreys_interval
+from fivenines_core.wire.incident import AffectedService, IncidentEvidence
 
 
 def narrowed(incident: Incident, services: Collection[str], at: float) -> Incident:

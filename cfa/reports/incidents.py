@@ -6,12 +6,12 @@ from math import inf
 from typing import Self
 
 from cfa.detectors.checks.alert import RECOVERY_REASONS
-from cfa.incidents.incident import Episode, Incident, outages_in
+from cfa.incidents.incident import Incident, outages_in
 from cfa.messages.titles import title_of
-from cfa.services.blips import is_blip
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.incident import Episode
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -132,7 +132,7 @@ class ReportedIncident:
             folded_into=incident.folded_into,
             notes=tuple(text for _, text in notes),
             title=title_of(incident, inventory) if titled else "",
-            blip=is_blip(incident),
+            blip=incident.is_blip,
             is_job=incident.job is not None,
             own_notes=tuple(text for event, text in notes if event not in ("published", "retracted")),
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),

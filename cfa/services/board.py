@@ -27,7 +27,7 @@ from cfa.messages.titles import title_of
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.services.open_incidents import incidents_by_service, is_note
+from cfa.services.open_incidents import OpenIncident, incidents_by_service, is_note
 from cfa.services.states import STATES, ServiceStates
 from cfa.services.uptime import Uptime
 from cfa.services.window_counts import SHOWN_WINDOWS, WINDOW_SECONDS, service_counts, windows_view
@@ -35,11 +35,11 @@ from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.wire.api.services import Job, Service, ServiceIncident
 
 RATE_STEP_SECONDS = 10
 MAX_RANKED = 100
 _NUMBER = re.compile(r"[0-9]+")
-_INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
 class ServiceBoard:
@@ -140,8 +140,8 @@ class ServiceBoard:
     def _searched_text(self, number: int) -> str:
         return f"{self.names[number]} {self._config.inventory.title_of(self.names[number])}".casefold()
 
-    def row(self, number: int) -> dict[str, Any]:
-        """Return one service as the SERVICE object of ``docs/reference/api.md``."""
+    def row(self, number: int) -> Service:
+        """Return one service as the API lists it."""
         name, since, status = self.names[number], float(self._states.since[number]), self._states.statuses.get(number)
         good, bad = self.counts[-1, number].tolist()
         slow, is_pending = self._config.objectives.slow.get(name), status is not None and status.state == "pending"
@@ -150,43 +150,50 @@ class ServiceBoard:
         has_both = (
             number in self._states.with_checks and self._is_probed[number] and self._request_counts[-1, number].any()
         )
-        return {
-            "name": name,
-            "title": self._config.inventory.title_of(name),
-            "runbook": (service and service.runbook) or None,
-            "owner": (service and service.owner) or None,
-            "team": (service and service.team) or None,
-            "needs": sorted(self._config.inventory.needed_by(name)),
-            "kind": "store" if name == self._store_name else "service",
-            "state": STATES[self.state[number]],
-            "since": None if np.isnan(since) else since,
-            "recovered_at": self._states.recovered_at(number),
-            "is_unprobed": self._states.is_unprobed(number),
-            "incidents": [
-                {key: getattr(incident, key) for key in _INCIDENT_FIELDS}
-                | {
-                    "title": title_of(incident, self._config.inventory),
-                    "recovered_at": recovered_at,
-                    "is_note": is_note(incident),
-                }
-                for incident, _, recovered_at in self._states.open.get(number, ())
-            ],
-            "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
-            "objective": round(1 - float(self._allowed_failure_ratio[number]), 15),
-            "has_uptime": bool(self.has_uptime[number]),
+        return Service(
+            name=name,
+            title=self._config.inventory.title_of(name),
+            runbook=(service and service.runbook) or None,
+            owner=(service and service.owner) or None,
+            team=(service and service.team) or None,
+            needs=sorted(self._config.inventory.needed_by(name)),
+            kind="store" if name == self._store_name else "service",
+            state=STATES[self.state[number]],
+            since=None if np.isnan(since) else since,
+            recovered_at=self._states.recovered_at(number),
+            is_unprobed=self._states.is_unprobed(number),
+            incidents=[self._incident(each) for each in self._states.open.get(number, ())],
+            source="canaries" if self._is_probed[number] else "counters" if good + bad else None,
+            objective=round(1 - float(self._allowed_failure_ratio[number]), 15),
+            has_uptime=bool(self.has_uptime[number]),
             **msgspec.to_builtins(self.uptime(number)),
-            "good": good,
-            "bad": bad,
-            "availability": availability(good, bad),
+            good=good,
+            bad=bad,
+            availability=availability(good, bad),
             **self._budget_fields(number),
-            "slow_ms": slow and slow.limit_ms,
-            "counters": windows_view(self._request_counts[:, number])["30d"] if has_both else None,
-            "pending_seconds": status.down_seconds if status and is_pending else None,
-            "page_after_seconds": wait,
-            "page_after_reason": wait_reason,
-            "job": self._states.jobs[number]._asdict() if number in self._states.jobs else None,
-            "job_only": service is not None and not service.is_measured,
-        }
+            slow_ms=slow and slow.limit_ms,
+            counters=windows_view(self._request_counts[:, number])["30d"] if has_both else None,
+            pending_seconds=status.down_seconds if status and is_pending else None,
+            page_after_seconds=wait,
+            page_after_reason=wait_reason,
+            job=Job(**self._states.jobs[number]._asdict()) if number in self._states.jobs else None,
+            job_only=service is not None and not service.is_measured,
+        )
+
+    def _incident(self, opened: OpenIncident) -> ServiceIncident:
+        incident = opened.incident
+        return ServiceIncident(
+            id=incident.id,
+            severity=incident.severity,
+            category=incident.category,
+            summary=incident.summary,
+            first_failure_at=incident.first_failure_at,
+            acknowledged_by=incident.acknowledged_by,
+            muted_by=incident.muted_by,
+            title=title_of(incident, self._config.inventory),
+            recovered_at=opened.recovered_at,
+            is_note=is_note(incident),
+        )
 
     def _page_after(self, number: int) -> tuple[float | None, PageAfterReason | None]:
         """Return the wait before a page and its reason; neither if the service has no checks."""
@@ -195,7 +202,7 @@ class ServiceBoard:
         service = self._config.inventory.services.get(self.names[number])
         return page_after(service, had_short_outage=False) if service and service.checks else (None, None)
 
-    def _budget_fields(self, number: int) -> dict[str, float | None]:
+    def _budget_fields(self, number: int) -> dict[str, Any]:
         """Return the fields about the error budget, and ``watched_since`` while the 30 days are not yet full."""
         allowed, budget_failures = float(self._allowed_failure_ratio[number]), float(self._budget_failures[number])
         hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()

@@ -1,7 +1,6 @@
 """Export each service's state, uptime and budgets as Prometheus metrics (pure)."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 from prometheus_client.core import Metric
 
@@ -9,6 +8,7 @@ from cfa.services.board import ServiceBoard
 from cfa.services.states import STATES
 from cfa.services.window_counts import windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
+from fivenines_core.wire.api.services import Service
 
 _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),
@@ -40,46 +40,46 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
         yield from _families(board, numbers, blips)
 
 
-def _uptime_families(board: ServiceBoard, rows: Mapping[int, dict[str, Any]]) -> Iterator[Metric]:
-    ratios = {(row["name"], "30d"): row["uptime"] for row in rows.values()}
-    ratios |= {(row["name"], "1d"): board.uptime(number, 86_400).uptime for number, row in rows.items()}
+def _uptime_families(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterator[Metric]:
+    ratios = {(row.name, "30d"): row.uptime for row in rows.values()}
+    ratios |= {(row.name, "1d"): board.uptime(number, 86_400).uptime for number, row in rows.items()}
     yield gauge("cfa_service_uptime_ratio", "1 - downtime / watched time in the window", ratios, "service", "window")
-    verdicts = {row["name"]: _VERDICTS[row["uptime_verdict"]] for row in rows.values()}
+    verdicts = {row.name: _VERDICTS[row.uptime_verdict] for row in rows.values()}
     yield gauge("cfa_service_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", verdicts, "service")
-    estimated = {row["name"]: 1 for row in rows.values() if row["uptime_estimated"]}
+    estimated = {row.name: 1 for row in rows.values() if row.uptime_estimated}
     yield gauge("cfa_service_uptime_estimated", "Present if a part of the 30 days is estimated", estimated, "service")
 
 
 def _families(board: ServiceBoard, numbers: list[int], blips: Mapping[str, int]) -> Iterator[Metric]:
     rows = {board.names[number]: board.row(number) for number in numbers}
-    states = {name: STATES.index(row["state"]) for name, row in rows.items()}
+    states = {name: STATES.index(row.state) for name, row in rows.items()}
     yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
     for field, (metric, text) in _FIELDS.items():
-        yield gauge(metric, text, {name: row[field] for name, row in rows.items()}, "service")
+        yield gauge(metric, text, {name: getattr(row, field) for name, row in rows.items()}, "service")
     yield from _uptime_families(board, {n: rows[board.names[n]] for n in numbers if board.has_uptime[n]})
-    jobs = {name: row["job"] for name, row in rows.items() if row["job"]}
+    jobs = {name: row.job for name, row in rows.items() if row.job}
     for field, (metric, text) in _JOB_FIELDS.items():
-        yield gauge(metric, text, {name: job[field] for name, job in jobs.items()}, "service")
-    checked = {name: row for name, row in rows.items() if row["page_after_reason"]}
-    waits = {(name, row["page_after_reason"]): row["page_after_seconds"] for name, row in checked.items()}
+        yield gauge(metric, text, {name: getattr(job, field) for name, job in jobs.items()}, "service")
+    checked = {name: row for name, row in rows.items() if row.page_after_reason}
+    waits = {(name, row.page_after_reason): row.page_after_seconds for name, row in checked.items()}
     yield gauge("cfa_service_page_after_seconds", "Downtime after which the service pages", waits, "service", "reason")
     yield gauge(
         "cfa_service_blips", "Blips of the last 30 days", {name: blips.get(name, 0) for name in checked}, "service"
     )
     ratios = {
-        (board.names[number], window): values["availability"]
+        (board.names[number], window): values.availability
         for number in numbers
         for window, values in windows_view(board.counts[:, number]).items()
     }
     yield gauge("cfa_service_availability_ratio", "good / (good + bad) in the window", ratios, "service", "window")
-    attempts = {(name, result): row[result] for name, row in rows.items() for result in ("good", "bad")}
+    attempts = {(name, result): getattr(row, result) for name, row in rows.items() for result in ("good", "bad")}
     yield gauge("cfa_service_attempts", "Attempts of the last 30 days", attempts, "service", "result")
-    limits = {name: row["slow_ms"] and row["slow_ms"] / 1000 for name, row in rows.items()}
+    limits = {name: row.slow_ms and row.slow_ms / 1000 for name, row in rows.items()}
     yield gauge("cfa_service_slow_limit_seconds", "Latency above which a response is slow", limits, "service")
     starts = {
-        (name, incident["id"], incident["severity"]): incident["first_failure_at"]
+        (name, incident.id, incident.severity): incident.first_failure_at
         for name, row in rows.items()
-        for incident in row["incidents"]
+        for incident in row.incidents
     }
     labels = ("service", "incident", "severity")
     yield gauge(

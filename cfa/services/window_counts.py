@@ -1,7 +1,7 @@
 """Sum the evaluator's rolling counts of probes and requests by service (pure)."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,6 +11,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.objective import availability
 from cfa.statistics.windows import BAD, GOOD, Counts
+from fivenines_core.wire.api.status import WindowCounts
 
 if TYPE_CHECKING:
     from cfa.detectors.counters.counter_set import CounterSet
@@ -19,10 +20,10 @@ SHOWN_WINDOWS = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m"
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
 
 
-def windows_view(counts: Counts) -> dict[str, dict[str, Any]]:
+def windows_view(counts: Counts) -> dict[str, WindowCounts]:
     """Return good, bad and availability for each shown window. ``counts[window]`` holds good and bad."""
     pairs = zip(SHOWN_WINDOWS, counts[list(SHOWN_WINDOWS.values())].tolist(), strict=True)
-    return {name: {"good": good, "bad": bad, "availability": availability(good, bad)} for name, (good, bad) in pairs}
+    return {name: WindowCounts(good=good, bad=bad, availability=availability(good, bad)) for name, (good, bad) in pairs}
 
 
 def subject_counts(counter_set: "CounterSet") -> Counts:

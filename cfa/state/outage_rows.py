@@ -9,8 +9,9 @@ import msgspec
 
 from cfa.detectors.checks.alert import BLIP
 from cfa.detectors.checks.record import RecordedOutage
-from cfa.incidents.incident import CENTRE_CUT_OFF, LEARNED_LATE, Incident
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.statistics.spans import Stretch
+from fivenines_core.wire.incident import LEARNED_LATE
 
 _SCHEMA = "CREATE TABLE outages (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID"
 _DECODE = msgspec.json.Decoder(RecordedOutage).decode

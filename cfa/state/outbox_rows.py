@@ -12,8 +12,9 @@ from typing import Any, get_args
 
 import msgspec
 
-from cfa.incidents.incident import CENTRE_CUT_OFF, TimelineEntry
+from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, NotificationKind, PendingNotification
+from fivenines_core.wire.incident import TimelineEntry
 
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
 _PENDING_COLUMNS = "number, created_at, attempts, next_at, body, last_error"

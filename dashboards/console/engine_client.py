@@ -11,21 +11,21 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 from urllib.parse import unquote
 
 import aiohttp
 import msgspec
 
-from dashboards.console.payloads.incidents import Incident, parse_incident
-from dashboards.console.payloads.monitoring import EnginePair, Monitoring
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api.monitoring import EnginePair, Monitoring
+from fivenines_core.wire.api.reading import read
 from fivenines_core.wire.ping import PING_PATH, PingRequest
 
 logger = logging.getLogger("dashboards")
-PayloadT = TypeVar("PayloadT", bound=msgspec.Struct)
+PayloadT = TypeVar("PayloadT")
 
 FRESH_SECONDS = 0.5
 TIMEOUT_SECONDS = 2.0
@@ -208,10 +208,4 @@ def _parse(body: bytes, kind: type[PayloadT]) -> PayloadT:
         return msgspec.json.decode(body, type=kind, strict=False)
     except msgspec.ValidationError as error:
         logger.info("unexpected value in the alarm engine's response: %s", error)
-    fields = msgspec.json.decode(body, type=dict[str, Any])
-    if kind is Incident:
-        fields = msgspec.to_builtins(parse_incident(fields))
-    elif "incidents" in fields:
-        incidents = msgspec.convert(fields["incidents"], list[dict[str, Any]])
-        fields["incidents"] = msgspec.to_builtins([parse_incident(incident) for incident in incidents])
-    return msgspec.convert(fields, kind, strict=False)
+    return read(msgspec.json.decode(body), kind)

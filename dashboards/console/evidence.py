@@ -7,8 +7,9 @@ from dataclasses import dataclass
 
 from dashboards.console import wording
 from dashboards.console.incident_page import request_of, result_of
-from dashboards.console.payloads.incidents import ExampleAttempt, Incident
 from fivenines_core.model.reasons import phrase_of
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.incident import FailureExample
 
 REASONS_MAX = 12
 ATTEMPTS_MAX = 50
@@ -43,7 +44,7 @@ class Evidence:
 
     facts: tuple[tuple[str, str], ...]
     reasons: tuple[ReasonBar, ...]
-    attempts: tuple[tuple[ExampleAttempt, str, str], ...]
+    attempts: tuple[tuple[FailureExample, str, str], ...]
 
 
 def build(incident: Incident) -> Evidence:
@@ -92,7 +93,7 @@ def _extent(incident: Incident) -> tuple[tuple[str, str], ...]:
 
 def _interval(incident: Incident) -> str:
     evidence = incident.evidence
-    if not evidence.attempts or evidence.share_low is None or not evidence.share_high:
+    if not evidence.attempts or not evidence.share_high:
         return ""
     low, high = wording.small_percent(evidence.share_low), wording.small_percent(evidence.share_high)
     return f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}: {low} to {high} (95 % interval)"
@@ -101,7 +102,7 @@ def _interval(incident: Incident) -> str:
 def _confidence(incident: Incident) -> str:
     """State how improbable the failures would be if the objective were met. Empty if no statistical test was used."""
     evidence = incident.evidence
-    if not evidence.log_threshold or evidence.log_evidence is None:
+    if not evidence.log_threshold:
         return ""
     score = f"score {evidence.log_evidence:.1f}, alarm threshold {evidence.log_threshold:.1f}"
     rarity = wording.rarity(evidence.would_happen_once_in_years)
@@ -115,8 +116,6 @@ def _recovery(incident: Incident) -> str:
         return ""
     successes = wording.plural(recovery.successes, "success", "successes")
     text = f"{successes} from {wording.plural(len(recovery.hosts), 'observer')} in the {wording.duration(recovery.quiet_seconds)} after the last failure"
-    if recovery.share_at_most is None:
-        return text
     return f"{text}; at most {wording.small_percent(recovery.share_at_most)} can still fail (95 % bound)"
 
 

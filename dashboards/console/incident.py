@@ -4,12 +4,10 @@ The title comes from the alarm engine. The incident's field ``told`` lists the d
 """
 
 import glob
-from dataclasses import dataclass
-
-import msgspec
+from dataclasses import dataclass, replace
 
 from dashboards.console import wording
-from dashboards.console.payloads.incidents import Incident
+from fivenines_core.wire.api.incidents import Incident
 
 INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble"})
 """The scope keys of incidents about the alarm engine itself, which no silence covers."""
@@ -80,7 +78,7 @@ def duration_of(incident: Incident, now: float) -> str:
 def failure_ratio(incident: Incident) -> str:
     """Format the part of the attempts that failed. The incident must have attempts."""
     evidence = incident.evidence
-    return wording.small_percent(evidence.failures / evidence.attempts if evidence.share is None else evidence.share)
+    return wording.small_percent(evidence.share or evidence.failures / evidence.attempts)
 
 
 def narrowed(incident: Incident, services: str) -> Incident | None:
@@ -88,7 +86,7 @@ def narrowed(incident: Incident, services: str) -> Incident | None:
     parts = [part for part in incident.affected if f",{part.service}," in f",{services},"]  # a name may have commas
     names = [part.service for part in parts]
     scope = incident.scope | {"service": ",".join(names)}
-    return msgspec.structs.replace(incident, affected=parts, services=names, scope=scope) if parts else None
+    return replace(incident, affected=tuple(parts), services=tuple(names), scope=scope) if parts else None
 
 
 def unacknowledged(incident: Incident) -> list[str]:

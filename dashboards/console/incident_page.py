@@ -5,16 +5,15 @@ The statistics behind the incident are in :mod:`dashboards.console.evidence`.
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-
-from msgspec.structs import replace
+from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
-from dashboards.console.payloads.incidents import AffectedService, ExampleAttempt, Incident, TimelineEvent
-from dashboards.console.payloads.services import Service
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.services import Service
+from fivenines_core.wire.incident import AffectedService, FailureExample, TimelineEntry
 
 SERVICES_MAX = 50
 GRAPHS_MAX = 3
@@ -64,7 +63,7 @@ class Response:
     request: str
     result: str
     detail: str
-    example: ExampleAttempt
+    example: FailureExample
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,7 +222,7 @@ def _next_steps(incident: Incident) -> tuple[str, ...]:
 
 def _responses(incident: Incident) -> tuple[Response, ...]:
     """Return a typical failure of each failing check, or a single one for a database."""
-    by_check: dict[str | None, list[ExampleAttempt]] = {}
+    by_check: dict[str | None, list[FailureExample]] = {}
     for example in incident.failed_requests:
         by_check.setdefault(example.endpoint if incident.is_about_checks else None, []).append(example)
     typical = [
@@ -233,20 +232,20 @@ def _responses(incident: Incident) -> tuple[Response, ...]:
     return tuple(map(_response, typical))
 
 
-def _response(example: ExampleAttempt) -> Response:
+def _response(example: FailureExample) -> Response:
     result, detail = result_of(example), example.detail or ""
     return Response(
         request_of(example), result, "" if detail.casefold().endswith(result.casefold()) else detail, example
     )
 
 
-def request_of(example: ExampleAttempt) -> str:
+def request_of(example: FailureExample) -> str:
     """Describe what a failed attempt requested."""
     operation = wording.operation(example.operation or "request")
     return example.asked or (f"{operation} at endpoint {example.endpoint}" if example.endpoint else operation)
 
 
-def result_of(example: ExampleAttempt) -> str:
+def result_of(example: FailureExample) -> str:
     """Describe how an attempt failed, with the HTTP status if there was one."""
     phrase = phrase_of(example.reason, example.status)
     return f"{phrase} (HTTP {example.status})" if example.status and str(example.status) not in phrase else phrase
@@ -307,7 +306,7 @@ def _incident_link(key: str, other: Incident | None, relation: str, now: float) 
     return Related(key, summary.title, summary.mood, f"{relation} · {summary.severity}, {summary.state}")
 
 
-def _timeline_row(event: TimelineEvent, incident: Incident) -> TimelineRow:
+def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
     """Format one event. The detector's reason for opening or paging is left to the evidence."""
     severity = event.severity if event.event in ("opened", "reopened") else ""
     reason = _reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, wording
-from dashboards.console.payloads.incidents import Incident
-from dashboards.console.payloads.monitoring import Monitoring
-from dashboards.console.payloads.services import Service, Services
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.monitoring import Monitoring
+from fivenines_core.wire.api.services import Service, Services
 
 HEALTHY_ROWS = 4
 DETAILED_ROWS = 3
@@ -158,7 +158,7 @@ def period(service: Service, zone: str = "UTC") -> str:
 def cause(service: Service) -> str:
     """Return the title of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
-    title = incident.title_of(worst).removeprefix(f"{service.label}: ").removeprefix(f"{service.name}: ")
+    title = (worst.title or worst.summary).removeprefix(f"{service.label}: ").removeprefix(f"{service.name}: ")
     return f"Note: {title}" if worst.is_note else f"Was: {title}" if worst.recovered_at else title
 
 
@@ -204,7 +204,7 @@ def problems(monitoring: Monitoring) -> list[str]:
     ]
     if monitoring.targets_down:
         messages.append(
-            f"No metrics from {wording.listing(sorted(target.description for target in monitoring.targets_down))}"
+            f"No metrics from {wording.listing(sorted(wording.server(target) for target in monitoring.targets_down))}"
         )
     if monitoring.feed_error and all(feed.ok for feed in monitoring.feeds):
         messages.insert(0, monitoring.feed_error)

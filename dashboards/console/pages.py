@@ -14,11 +14,11 @@ from dashboards.console import budget, evidence, incident_page, overview
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident import narrowed
-from dashboards.console.payloads.incidents import Incident, Incidents, Notifications
-from dashboards.console.payloads.monitoring import Mutes
-from dashboards.console.payloads.services import Service, Services
-from dashboards.console.payloads.status import Status
 from dashboards.console.rendering import Renderer, View, segment
+from fivenines_core.wire.api.incidents import Incident, Incidents, Notifications
+from fivenines_core.wire.api.monitoring import Mutes
+from fivenines_core.wire.api.services import Service, ServiceDetail, Services
+from fivenines_core.wire.api.status import Status
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 
@@ -107,17 +107,17 @@ class OperatorPages:
         fleet, figures = await asyncio.gather(self._read("/v1/locations", Fleet), self._by_location())
         return View("locations.html", {"fleet": fleet, "figures": figures, "now": fleet.at})
 
-    async def _details(self, names: Sequence[str]) -> dict[str, Service]:
+    async def _details(self, names: Sequence[str]) -> dict[str, ServiceDetail]:
         """Return these services in detail, or none if that fails: their rows are worth showing without it."""
         paths = (f"/v1/services/{segment(name)}?limit={HOME_TABLES}" for name in names)
         with suppress(Unavailable):
-            services = await asyncio.gather(*(self._read(path, Service) for path in paths))
+            services = await asyncio.gather(*(self._read(path, ServiceDetail) for path in paths))
             return {service.name: service for service in services}
         return {}
 
     async def _service(self, request: web.Request) -> View:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
-        service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", Service)
+        service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", ServiceDetail)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
         past, series, days, figures = await asyncio.gather(
             self._read(f"/v1/incidents?{past_query}", Incidents),

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from dashboards.console import overview, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile
-from dashboards.console.payloads.history import Series
-from dashboards.console.payloads.services import Check, CheckResult, Service, ServiceComponent
-from dashboards.console.payloads.status import Window
+from fivenines_core.wire.api.history import Series
+from fivenines_core.wire.api.services import Check, CheckResult, ServiceComponent, ServiceDetail
+from fivenines_core.wire.api.status import WindowCounts
 from fivenines_core.wire.by_location import ByLocation
 
 COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}
@@ -26,14 +26,14 @@ class CheckRow:
     tiles: tuple[Tile, ...]
 
 
-def check_locations(service: Service) -> list[str]:
+def check_locations(service: ServiceDetail) -> list[str]:
     """Return the locations that are to run any of the service's checks, or have a current result of one."""
     names = {name for check in service.checks for name in check.locations or ()}
     results = (result for check in service.checks for result in check.results)
     return sorted(names | {result.location for result in results if not names or result.state != "unknown"})
 
 
-def check_rows(service: Service, now: float) -> list[CheckRow]:
+def check_rows(service: ServiceDetail, now: float) -> list[CheckRow]:
     """Return the checks, failing ones first, with tiles in the order of :func:`check_locations`."""
     locations, rows = check_locations(service), []
     for check in sorted(service.checks, key=lambda check: all(result.state != "failing" for result in check.results)):
@@ -50,7 +50,7 @@ def worst_tiles_first(locations: list[str], row: CheckRow) -> list[tuple[str, Ti
     return sorted(pairs, key=lambda pair: ("breach", "unobserved", "ok").index(pair[1].verdict))
 
 
-def _check_tile(service: Service, check: Check, location: str, result: CheckResult | None, now: float) -> Tile:
+def _check_tile(service: ServiceDetail, check: Check, location: str, result: CheckResult | None, now: float) -> Tile:
     if check.locations is not None and location not in check.locations and (not result or result.state == "unknown"):
         return Tile("unassigned", "", "not run", "", "this location does not run the check")
     if result is None:
@@ -65,7 +65,7 @@ def _check_tile(service: Service, check: Check, location: str, result: CheckResu
     return Tile("ok", MARKS["ok"], "healthy", "" if median is None else wording.milliseconds(median), title)
 
 
-def certificates(service: Service, now: float, zone: str) -> list[str]:
+def certificates(service: ServiceDetail, now: float, zone: str) -> list[str]:
     """Say when the service's certificates expire, soonest first. If there are several, name the checks of each."""
     checks, lines = defaultdict(list), []
     for check in service.checks:
@@ -88,25 +88,27 @@ def failed_checks(series: Series | None, location: str) -> str:
     return few([entry.check for entry in failed]) if failed and has_several else ""
 
 
-def tables(service: Service) -> tuple[list[str], dict[str, dict[str, Window]]]:
+def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
     """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them."""
-    windows: dict[str, dict[str, Window]] = defaultdict(dict)
+    windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
         if "table" in part.scope and part.vantage in COUNTED_BY:
-            windows[part.scope["table"]][COUNTED_BY[part.vantage]] = part.windows.get("5m", Window())
+            windows[part.scope["table"]][COUNTED_BY[part.vantage]] = part.windows.get("5m", WindowCounts())
     worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
     shown = {table: windows[table] for table in worst[:TABLES_MAX]}
     return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
 
 
-def part_label(service: Service, part: ServiceComponent) -> str:
+def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service, such as "check shop-home" or "table orders, counted by servers"."""
     kinds = {} if service.kind == "store" else {"endpoint": "check", "router": "address", "table": "counter"}
     label = " × ".join(f"{kinds.get(kind, kind)} {name}" for kind, name in part.scope.items())
     return label if part.vantage == "canary" else f"{label}, counted by {part.vantage}s"
 
 
-def explain_shortfall(service: Service, figures: ByLocation | None, span: str, zone: str, incidents: int | None) -> str:
+def explain_shortfall(
+    service: ServiceDetail, figures: ByLocation | None, span: str, zone: str, incidents: int | None
+) -> str:
     """Explain why a service that is healthy now is below its objective; "" for any other.
 
     ``figures`` cover the time that ``span`` names. ``incidents`` is the number of its incidents, if that is known.

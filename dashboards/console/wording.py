@@ -10,6 +10,8 @@ from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting
+from fivenines_core.model.reasons import phrase_of
+from fivenines_core.wire.api.monitoring import Target
 
 THIN = "\u202f"
 NOTHING = "–"
@@ -215,3 +217,8 @@ def listing(names: list[str]) -> str:
 def phrase(reason: str | None) -> str:
     """Turn a reason code into a phrase: ``connect_refused`` → connect refused."""
     return (reason or "").replace("_", " ")
+
+
+def server(target: Target) -> str:
+    """Name a scraped server, with the reason if it is down."""
+    return f"{target.target} ({phrase_of(target.detail)})" if target.detail else target.target

@@ -6,7 +6,6 @@ from typing import Annotated, Any, Literal, NoReturn
 import typer
 from rich.console import Console
 
-from cfa.incidents.incident import Severity
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.options import (
     FINDING,
@@ -26,6 +25,9 @@ from fivenines.commands.options_operators import (
 )
 from fivenines.commands.views import incident_table, incident_text
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.incident import Severity
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
 USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID"
@@ -121,7 +123,7 @@ def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn
     if as_json:
         print_json(matches)
     elif matches:
-        Console().print(incident_table(matches))
+        Console().print(incident_table(read(matches, list[Incident])))
     else:
         typer.echo(f"no {'' if state == 'all' else state + ' '}incidents")
     if response.get("total", 0) > len(matches):
@@ -129,11 +131,11 @@ def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn
     raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in matches) else 0)
 
 
-def _print_incident(incident: dict[str, Any], as_json: bool) -> NoReturn:
-    console = Console()
+def _print_incident(response: dict[str, Any], as_json: bool) -> NoReturn:
+    console, incident = Console(), read(response, Incident)
     text = incident_text(incident, console.width) if console.is_terminal else incident_text(incident)
-    typer.echo(json.dumps(incident, indent=2) if as_json else text)
-    raise typer.Exit(FINDING if incident["state"] == "open" else 0)
+    typer.echo(json.dumps(response, indent=2) if as_json else text)
+    raise typer.Exit(FINDING if incident.state == "open" else 0)
 
 
 def _update(

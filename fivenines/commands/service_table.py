@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 
 from dashboards.console import jobs, wording
-from dashboards.console.payloads.services import Service
 from fivenines.commands.views import format_percent
 from fivenines_core.model.formatting import duration
+from fivenines_core.wire.api.services import Service
 
 STATES = {
     "failing": ("✖", "bold red"),

@@ -12,20 +12,23 @@ from decimal import ROUND_FLOOR, Decimal
 from typing import Any
 from zoneinfo import ZoneInfo
 
-import msgspec
 from rich import box
 from rich.console import Group, RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
+from dashboards.console import wording
 from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
 from dashboards.console.incident_page import REASON_TEXTS
-from dashboards.console.payloads.incidents import parse_incident
-from dashboards.console.payloads.monitoring import Target
-from dashboards.console.payloads.status import Status
 from fivenines_core.model.formatting import budget_percent, duration, local_time
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.monitoring import Mute
+from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api.services import ServiceDetail, ServiceIncident
+from fivenines_core.wire.api.status import Cell, Status, Window
+from fivenines_core.wire.incident import TimelineEntry
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
 """Display order of the operations; only those that are probed are shown."""
@@ -62,73 +65,68 @@ def _new_table(title: str, padding: int = 1) -> Table:
     )
 
 
-def render_status(status: dict[str, Any], incidents: list[dict[str, Any]]) -> RenderableType:
+def render_status(response: dict[str, Any], listed: list[dict[str, Any]]) -> RenderableType:
     """Render the detailed status: banner, probe results, availability, open incidents and monitoring warnings.
 
-    ``incidents`` also includes those that closed within the last minute.
+    ``listed`` has the open incidents, and those that closed within the last minute.
     """
+    status, incidents = read(response, Status), read(listed, list[Incident])
     sections: list[RenderableType] = [
         render_banner(status, incidents),
-        *render_matrix(status),
+        *render_matrix(status.matrix),
         availability_table(status),
     ]
-    if opened := [incident for incident in incidents if incident["state"] == "open"]:
+    if opened := [incident for incident in incidents if incident.state == "open"]:
         sections.append(incident_table(opened))
-    untrusted = [f"{entry['host']} ({', '.join(entry['reasons'])})" for entry in status.get("recused", ())]
+    untrusted = [f"{entry.host} ({', '.join(entry.reasons)})" for entry in status.recused]
     if untrusted:
         sections.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
     if late := describe_slow_detection(status):
         sections.append(Text(f"few requests: {late}", style="yellow"))
-    down = [target.description for target in msgspec.convert(status.get("targets", ()), list[Target]) if not target.up]
+    down = [wording.server(target) for target in status.targets if not target.up]
     if down:
         sections.append(Text(f"servers that do not report: {', '.join(down)}", style="yellow"))
-    failing_tasks = [f"{task['name']} ({task['error']})" for task in status.get("tasks", ()) if task["ill"]]
+    failing_tasks = [f"{task.name} ({task.error})" for task in status.tasks if task.ill]
     if failing_tasks:
         sections.append(Text(f"failing background tasks (restarted): {'; '.join(failing_tasks)}", style="yellow"))
     return Group(*sections)
 
 
-def describe_slow_detection(status: dict[str, Any]) -> str:
+def describe_slow_detection(status: Status) -> str:
     """List the services and tables with so few requests that an outage would be detected late, as the console does."""
-    parsed_status = msgspec.convert(status, Status)
-    rows = (
-        row
-        for row in (*parsed_status.availability, *parsed_status.seen_late)
-        if set(row.scope) in ({"service"}, {"table"})
-    )
+    rows = (row for row in (*status.availability, *status.seen_late) if set(row.scope) in ({"service"}, {"table"}))
     return "; ".join(
         f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late_detection_note(row))
     )
 
 
-def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
+def render_banner(status: Status, incidents: list[Incident]) -> Text:
     """Render the overall state, in the same wording as the console."""
-    at = local_time(status["at"], status.get("time_zone", "UTC"))
-    parsed_incidents = [parse_incident(incident) for incident in incidents]
+    at = local_time(status.at, status.time_zone)
     opened, closed = (
-        [incident for incident in parsed_incidents if (incident.state == "open") is is_open and not incident.is_blip]
+        [incident for incident in incidents if (incident.state == "open") is is_open and not incident.is_blip]
         for is_open in (True, False)
     )
-    summary = choose_banner(msgspec.convert(status, Status), None, opened, closed)
-    text = Text(f"{status['region']}  {at}  objective {status['objective'] * 100:.10g} %  ")
+    summary = choose_banner(status, None, opened, closed)
+    text = Text(f"{status.region}  {at}  objective {(status.objective or 0.0) * 100:.10g} %  ")
     return text.append(f"{summary.symbol} {summary.title}", style=_BANNER_STYLES[summary.mood]).append(
         f"\n{summary.detail}"
     )
 
 
-def render_matrix(status: dict[str, Any]) -> list[Table]:
+def render_matrix(cells: list[Cell]) -> list[Table]:
     """Render the probe results: one table for DynamoDB operations, and one for any checks, such as URLs."""
-    check_cells = [cell for cell in status["matrix"] if cell["operation"] == "check"]
-    dynamodb_cells = [cell for cell in status["matrix"] if cell["operation"] != "check"]
+    check_cells = [cell for cell in cells if cell.operation == "check"]
+    dynamodb_cells = [cell for cell in cells if cell.operation != "check"]
     return [
         *([_store_table(dynamodb_cells)] if dynamodb_cells or not check_cells else []),
         *([_checks_table(check_cells)] if check_cells else []),
     ]
 
 
-def _checks_table(probed: list[dict[str, Any]]) -> Table:
+def _checks_table(probed: list[Cell]) -> Table:
     """Render one row per check and one column per location, or with many locations a list of them that wraps."""
-    cells = {(cell["endpoint"], cell["zone"]): cell for cell in probed}
+    cells = {(cell.endpoint, cell.zone): cell for cell in probed}
     zones = sorted({zone for _, zone in cells})
     table = _new_table("Checks, last 60 s: median ms, or probes that succeeded")
     table.add_column("check")
@@ -146,10 +144,10 @@ def _checks_table(probed: list[dict[str, Any]]) -> Table:
     return table
 
 
-def _store_table(probed: list[dict[str, Any]]) -> Table:
+def _store_table(probed: list[Cell]) -> Table:
     """Render the last minute's DynamoDB probes, with a row per zone and operation and a column per endpoint."""
-    endpoints = list(dict.fromkeys(cell["endpoint"] for cell in probed))
-    cells = {(c["zone"], c["operation"], c["endpoint"], c["connection"]): c for c in probed}
+    endpoints = list(dict.fromkeys(cell.endpoint for cell in probed))
+    cells = {(c.zone, c.operation, c.endpoint, c.connection): c for c in probed}
     table = _new_table("Probes from each zone, last 60 s, fresh and pooled: median ms or availability")
     table.add_column("zone")
     table.add_column("operation")
@@ -165,97 +163,96 @@ def _store_table(probed: list[dict[str, Any]]) -> Table:
     return table
 
 
-def _format_cell_pair(fresh: dict[str, Any] | None, pooled: dict[str, Any] | None) -> Text:
+def _format_cell_pair(fresh: Cell | None, pooled: Cell | None) -> Text:
     text = _format_cell(fresh)
     return text.append("  ").append_text(_format_cell(pooled))
 
 
-def _format_cell(cell: dict[str, Any] | None) -> Text:
+def _format_cell(cell: Cell | None) -> Text:
     """Format a cell as its verdict's symbol, then the median latency if nothing failed, or else the availability."""
-    sign, style = _VERDICTS["unobserved" if cell is None else cell["verdict"]]
-    if cell is None or cell["availability"] is None:
+    sign, style = _VERDICTS["unobserved" if cell is None else cell.verdict]
+    if cell is None or cell.availability is None:
         return Text(f"{sign}–", style=style)
-    if cell["availability"] < 1:
-        return Text(f"{sign}{format_percent(cell['availability'], 1)}", style=style)
-    p50 = cell.get("latency_ms_p50")
+    if cell.availability < 1:
+        return Text(f"{sign}{format_percent(cell.availability, 1)}", style=style)
+    p50 = cell.latency_ms_p50
     return Text(f"{sign}{p50:.0f}" if p50 is not None else sign, style=style)
 
 
-def availability_table(status: dict[str, Any]) -> Table:
+def availability_table(status: Status) -> Table:
     """Render the rolling availability of the region, services and zones, separately for reads and writes."""
-    rows = [row for row in status["availability"] if set(row["scope"]) in ({"region"}, {"service"}, {"zone"})]
-    windows = list(rows[0]["windows"]) if rows else []
+    rows = [row for row in status.availability if set(row.scope) in ({"region"}, {"service"}, {"zone"})]
+    windows = list(rows[0].windows) if rows else []
     table = _new_table("Rolling availability in percent", padding=0)
     for name in ("scope", "side", *windows):
         table.add_column(name, justify="left" if name in ("scope", "side") else "right", no_wrap=True)
     for row in rows:
-        (name,) = row["scope"].values()
-        values = [_format_window(row["windows"][window]) for window in windows]
-        table.add_row(Text(name), row["side"], *values)
+        (name,) = row.scope.values()
+        values = [_format_window(row.windows[window]) for window in windows]
+        table.add_row(Text(name), row.side, *values)
     return table
 
 
-def _format_window(window: dict[str, Any]) -> Text:
-    _, style = _VERDICTS.get(window["verdict"], ("", ""))
-    return Text(
-        format_percent(window["availability"]).removesuffix(" %"), style=style if window["verdict"] != "ok" else ""
-    )
+def _format_window(window: Window) -> Text:
+    _, style = _VERDICTS.get(window.verdict, ("", ""))
+    return Text(format_percent(window.availability).removesuffix(" %"), style=style if window.verdict != "ok" else "")
 
 
-def incident_title(incident: dict[str, Any]) -> str:
+def incident_title(incident: Incident | ServiceIncident) -> str:
     """Return the incident's title, or its summary if an older alarm engine sent none."""
-    return str(incident.get("title") or incident["summary"])
+    return incident.title or incident.summary
 
 
-def incident_table(incidents: list[dict[str, Any]]) -> Table:
+def incident_table(incidents: list[Incident]) -> Table:
     """Render each incident's headline, its times, and the id for ``fivenines incidents show`` and ``ack``."""
     table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
     for incident in incidents:
-        is_open, times = incident["state"] == "open", _describe_times(incident)
-        acknowledgement = incident.get("acknowledged_by") and f"acknowledged by {incident['acknowledged_by']}"
-        facts = " · ".join(filter(None, (times, notification_summary(parse_incident(incident)), acknowledgement)))
+        is_open, times = incident.state == "open", _describe_times(incident)
+        acknowledgement = incident.acknowledged_by and f"acknowledged by {incident.acknowledged_by}"
+        facts = " · ".join(filter(None, (times, notification_summary(incident), acknowledgement)))
         description = Text(escape_for_terminal(incident_title(incident))).append(
-            f"\n{escape_for_terminal(facts)}\n{incident['id']}", style="dim"
+            f"\n{escape_for_terminal(facts)}\n{incident.id}", style="dim"
         )
-        severity = "blip" if incident.get("closed_reason") == "blip" else incident["severity"]
+        severity = "blip" if incident.is_blip else incident.severity
         table.add_row(
-            Text(severity.upper(), style=_SEVERITIES[incident["severity"]] if is_open else "dim"),
+            Text(severity.upper(), style=_SEVERITIES[incident.severity] if is_open else "dim"),
             description,
         )
     return table
 
 
-def _describe_times(incident: dict[str, Any]) -> str:
+def _describe_times(incident: Incident) -> str:
     """Say when an incident began, and for a closed one how long it lasted and what it cost a store."""
-    began = format_timestamp(incident.get("first_failure_at", incident["opened_at"]), incident.get("time_zone", "UTC"))
-    if incident["state"] == "open":
-        ends = [part.get("recovered_at") for part in incident.get("affected", ()) if part["state"] != "recovered"]
+    began = format_timestamp(incident.started_at, incident.time_zone)
+    if incident.state == "open":
+        ends = [part.recovered_at for part in incident.affected if part.state != "recovered"]
         return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
-    seconds, cost = incident.get("duration_seconds"), incident.get("evidence", {}).get("budget_burned")
+    seconds, cost = incident.duration_seconds, incident.evidence.budget_burned
     lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"
-    is_of_store = "check" not in incident.get("blast_radius", {}).get("operations", ())
+    is_of_store = "check" not in incident.blast_radius.operations
     return f"{began}, {lasted}" + (f", {budget_percent(cost)} of budget" if cost and is_of_store else "")
 
 
-def breakdown_table(service: dict[str, Any]) -> Table:
+def breakdown_table(service: ServiceDetail) -> Table:
     """Render the rolling availability of a service and of its parts, such as its checks.
 
     The parts with the most failures in the last five minutes come first.
     """
-    counted = "Requests" if service.get("source") == "counters" else "Probes"
+    counted = "Requests" if service.source == "counters" else "Probes"
     table, key_labels = (
-        _new_table(f"{counted} that succeeded" if service.get("has_uptime") else "Rolling availability"),
-        {"endpoint": "check" if service["kind"] == "service" else "endpoint"},
+        _new_table(f"{counted} that succeeded" if service.has_uptime else "Rolling availability"),
+        {"endpoint": "check" if service.kind == "service" else "endpoint"},
     )
     table.add_column("part", overflow="fold")
-    for window in service["windows"]:
+    for window in service.windows:
         table.add_column(window, justify="right", no_wrap=True)
-    for part in [service, *sorted(service["parts"], key=lambda entry: -entry["windows"]["5m"]["bad"])]:
-        name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.get("scope", {}).items()) or "all"
-        name += "" if part.get("vantage", "canary") == "canary" else f" ({part['vantage']}s)"
+    rows = [("all", service.windows)]
+    for part in sorted(service.parts, key=lambda part: -part.windows["5m"].bad):
+        name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.scope.items()) or "all"
+        rows.append((name if part.vantage == "canary" else f"{name} ({part.vantage}s)", part.windows))
+    for name, windows in rows:
         table.add_row(
-            Text(escape_for_terminal(name)),
-            *(format_percent(counts["availability"]) for counts in part["windows"].values()),
+            Text(escape_for_terminal(name)), *(format_percent(each.availability) for each in windows.values())
         )
     return table
 
@@ -273,58 +270,57 @@ def format_scope(scope: dict[str, str]) -> str:
     return " ".join(f"{key}={value}" for key, value in scope.items()) or "everything"
 
 
-def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
+def incident_text(incident: Incident, width: int = 10_000) -> str:
     """Format an incident in full: its message, who was notified, what mutes it, and its timeline."""
-    message = incident.get("message") or f"{incident['severity'].upper()} {incident_title(incident)}"
-    rows = [*_extra_rows(incident), ("Incident", f"{incident['id']}  {format_scope(incident['scope'])}")]
+    message = incident.message or f"{incident.severity.upper()} {incident_title(incident)}"
+    rows = [*_extra_rows(incident), ("Incident", f"{incident.id}  {format_scope(incident.scope)}")]
     lines = [*message.split("\n"), "", *(f"{name:<12} {text}" for name, text in rows)]
     wrap = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False).fill
-    time_zone = incident.get("time_zone", "UTC")
-    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry, time_zone)}") for entry in incident["timeline"])
+    time_zone = incident.time_zone
+    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry, time_zone)}") for entry in incident.timeline)
     return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
 
 
-def _extra_rows(incident: dict[str, Any]) -> list[tuple[str, str]]:
-    acknowledged_at = format_timestamp(incident.get("acknowledged_at"), incident.get("time_zone", "UTC"))
+def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
+    acknowledged_at = format_timestamp(incident.acknowledged_at, incident.time_zone)
     rows = {
-        "Delivery": notification_summary(parse_incident(incident)),
-        "Acknowledged": incident.get("acknowledged_at") and f"by {incident['acknowledged_by']} at {acknowledged_at}",
-        "Muted by": ", ".join(incident.get("muted_by", ())),
-        "Merged into": incident.get("folded_into"),
-        "Includes": ", ".join(incident.get("children", ())),
-        "Reopened": incident.get("earlier") and f"{len(incident['earlier'])}×",
+        "Delivery": notification_summary(incident),
+        "Acknowledged": incident.acknowledged_at and f"by {incident.acknowledged_by} at {acknowledged_at}",
+        "Muted by": ", ".join(incident.muted_by),
+        "Merged into": incident.folded_into,
+        "Includes": ", ".join(incident.children),
+        "Reopened": incident.earlier and f"{len(incident.earlier)}×",
     }
-    return [(name, text) for name, text in rows.items() if text]
+    return [(name, str(text)) for name, text in rows.items() if text]
 
 
-def _format_timeline_entry(entry: dict[str, Any], time_zone: str) -> str:
-    services = f" for {', '.join(entry['services'])}" if entry.get("services") else ""
-    by = f" by {entry['by']}" if entry.get("by") else ""
-    note = f": {entry['note']}" if entry.get("note") else ""
-    reason = (
-        ""
-        if entry["reason"] in (entry["event"], "note")
-        else f" ({REASON_TEXTS.get(entry['reason'], entry['reason'])})"
-    )
-    return f"{format_timestamp(entry['at'], time_zone)}  {entry['event']}{reason}{services}{by}{note}"
+def _format_timeline_entry(entry: TimelineEntry, time_zone: str) -> str:
+    services = f" for {', '.join(entry.services)}" if entry.services else ""
+    by = f" by {entry.by}" if entry.by else ""
+    note = f": {entry.note}" if entry.note else ""
+    reason = "" if entry.reason in (entry.event, "note") else f" ({REASON_TEXTS.get(entry.reason, entry.reason)})"
+    return f"{format_timestamp(entry.at, time_zone)}  {entry.event}{reason}{services}{by}{note}"
 
 
-def format_recurrence(mute: dict[str, Any]) -> str:
+def format_recurrence(response: dict[str, Any]) -> str:
     """Format a window's recurrence like ``Sundays at 02:00 Europe/Berlin, ``; return "" if it does not repeat."""
-    if not mute.get("repeat"):
+    mute = read(response, Mute)
+    if not mute.repeat:
         return ""
-    first = datetime.fromtimestamp(mute["starts_at"], ZoneInfo(mute["time_zone"]))
-    days = f"{first:%A}s" if mute["repeat"] == "weekly" else mute["repeat"]
-    return f"{days} at {first:%H:%M} {mute['time_zone']}, "
+    first = datetime.fromtimestamp(mute.starts_at, ZoneInfo(mute.time_zone or "UTC"))
+    days = f"{first:%A}s" if mute.repeat == "weekly" else mute.repeat
+    return f"{days} at {first:%H:%M} {mute.time_zone}, "
 
 
-def mute_text(mute: dict[str, Any], zone: str = "UTC") -> str:
+def mute_text(response: dict[str, Any], zone: str = "UTC") -> str:
     """Format a silence or maintenance window as one line, with its times in the time zone ``zone``."""
-    only = f" {'+'.join(mute['operations'])}" if mute["operations"] else ""
-    upto = "" if mute["severity"] == "page" else f" up to {mute['severity']}"
-    state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
-    excluded = " (excluded)" if mute.get("exclude") or mute.get("exclusion") else ""
-    window = mute.get("next") or mute
-    ends_at = mute.get("expired_at") or window["ends_at"]
-    comment = f": {escape_for_terminal(mute['comment'])}" if mute["comment"] else ""
-    return f"{mute['id']}{state}  {format_scope(mute['scope'])}{only}{upto}  {format_recurrence(mute)}{format_timestamp(window['starts_at'], zone)} – {format_timestamp(ends_at, zone)}{excluded}  {mute['author']}{comment}"
+    mute = read(response, Mute)
+    only = f" {'+'.join(mute.operations)}" if mute.operations else ""
+    upto = "" if mute.severity == "page" else f" up to {mute.severity}"
+    state = "" if mute.in_force else " (ended)" if mute.expired_at else " (not in force)"
+    excluded = " (excluded)" if mute.exclude or mute.exclusion else ""
+    ends_at = mute.expired_at or mute.span.ends_at
+    comment = f": {escape_for_terminal(mute.comment)}" if mute.comment else ""
+    times = f"{format_timestamp(mute.span.starts_at, zone)} – {format_timestamp(ends_at, zone)}"
+    what, when = f"{format_scope(mute.scope)}{only}{upto}", f"{format_recurrence(response)}{times}{excluded}"
+    return f"{mute.id}{state}  {what}  {when}  {mute.author}{comment}"

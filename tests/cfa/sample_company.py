@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cfa.detectors.checks.record import RecordedOutage
-from cfa.incidents.incident import Incident, TimelineEntry
+from cfa.incidents.incident import Incident
 from cfa.reports.audience import OPERATORS, Audience
 from cfa.reports.compute import compute_report
 from cfa.reports.model import Report, ReportedIncident
@@ -17,6 +17,7 @@ from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Stretch
 from fivenines.config import load
 from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.sample_report import WEEK, at, outage, record_of

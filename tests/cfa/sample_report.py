@@ -7,7 +7,7 @@ from msgspec import structs
 
 from cfa.config.slow import SlowObjective
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
-from cfa.incidents.incident import AffectedService, FailureExample, Incident, IncidentEvidence, TimelineEntry
+from cfa.incidents.incident import Incident
 from cfa.reports.build import ReportTerms, build_report
 from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.period import Period
@@ -16,6 +16,7 @@ from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.incident import AffectedService, FailureExample, IncidentEvidence, TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.collector.samples import make_series

@@ -11,8 +11,9 @@ from aiohttp import web
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
-from cfa.incidents.incident import Incident, IncidentEvent, IncidentEvidence, IncidentObservers, TimelineEntry
+from cfa.incidents.incident import Incident, IncidentEvent
 from fivenines_core.wire.codec import encode
+from fivenines_core.wire.incident import IncidentEvidence, IncidentObservers, TimelineEntry
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from fivenines_core.wire.totals import sum_rows

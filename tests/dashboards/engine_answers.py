@@ -1,9 +1,10 @@
 """The alarm engine's responses for a real evaluator, in the form that the fake alarm engine serves."""
 
+import msgspec
+
 from cfa.engine.evaluator import Evaluator
 from cfa.messages.view import incident_view
 from cfa.services import history
-from cfa.services.blips import blips_view, is_blip
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
@@ -20,12 +21,12 @@ def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dic
     views = [
         incident_view(incident, inventory) | {"services": catalogue.services_of(incident), "told": {}}
         for incident in incidents
-        if not is_blip(incident)
+        if not incident.is_blip
     ]
 
     def detail(number: int) -> dict:
-        blips = [blip for blip in incidents if is_blip(blip) and board.names[number] in blip.services]
-        return service_detail(evaluator, catalogue, board, number, 24) | blips_view(blips, inventory)
+        blips = [blip for blip in incidents if blip.is_blip and board.names[number] in blip.services]
+        return msgspec.to_builtins(service_detail(evaluator, catalogue, board, number, 24, blips=blips))
 
     def graph(name: str, starts: range) -> dict:
         counts = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts).tolist()

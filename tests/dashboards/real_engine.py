@@ -26,6 +26,8 @@ from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.status import render_screen
 from fivenines.commands.views import incident_table, incident_text
+from fivenines_core.wire.api.incidents import Incident as IncidentView
+from fivenines_core.wire.api.reading import read
 from tests.cfa.incidents.quiet_evaluator import Quiet
 from tests.ports import free_port
 
@@ -50,12 +52,16 @@ class Readers:
 
     async def incident(self, name: str) -> tuple[str, str]:
         """Return an incident's page and the output of ``incidents show``."""
-        shown = incident_text(await asyncio.to_thread(self.client.incident, name))
+        shown = incident_text(read(await asyncio.to_thread(self.client.incident, name), IncidentView))
         return await self.page(f"/incidents/{quote(name, safe='')}"), shown
 
     async def incident_list(self) -> str:
         """Return the output of ``incidents list``."""
-        return printed(incident_table((await asyncio.to_thread(self.client.search, {"limit": 1000}))["incidents"]))
+        return printed(
+            incident_table(
+                read((await asyncio.to_thread(self.client.search, {"limit": 1000}))["incidents"], list[IncidentView])
+            )
+        )
 
     async def status(self, service: str | None = None, *, detail: bool = False) -> str:
         """Return the output of ``status``."""

@@ -36,15 +36,26 @@ def outage(now: float, **changes: Any) -> dict[str, Any]:
         paged_at=first + 3, told={"oncall": first + 3, "chat": first + 4}, reasons={"unexpected_status": 240},
         title="shop in az1: HTTP 500 on POST /orders", next_steps=["check its log and its last deployment", "take az1 out of the load balancer"],
         evidence=samples.incident()["evidence"] | {"failures": 240, "attempts": 240, "share_low": 0.99, "budget_burned": 0.092},
-        examples=[example | {"at": first + n, "host": host} for n, host in enumerate(hosts)], witnesses={"bad": hosts},
+        examples=[example | {"at": first + n, "host": host, "endpoint": "shop-orders", "operation": "check"} for n, host in enumerate(hosts)], witnesses={"bad": hosts},
         servers={"verdict": "unknown"}, blast_radius={"endpoints": ["shop-orders"], "operations": ["check"], "tables": ["shop"]},
-        timeline=[{"at": first + 2, "event": "opened", "severity": "page", "reason": "evidence_and_sustained_failure"}, {"at": first + 3, "event": "paged"}],
+        timeline=[{"at": first + 2, "event": "opened", "severity": "page", "reason": "evidence_and_sustained_failure"}, {"at": first + 3, "event": "paged", "severity": "page", "reason": "down"}],
     ) | changes  # fmt: skip
 
 
 def bad_night(now: float = samples.NOW) -> dict[str, Any]:
     """A state like those of :mod:`samples`, with services, a maintenance window and a report."""
-    down = outage(now, affected=[{"service": "shop", "since": now - 250, "downtime_seconds": 250}])
+    down = outage(
+        now,
+        affected=[
+            {
+                "service": "shop",
+                "state": "failing",
+                "scope": {"service": "shop"},
+                "since": now - 250,
+                "downtime_seconds": 250,
+            }
+        ],
+    )
     slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", services=["carts"], title="carts: slow responses")  # fmt: skip
     over = outage(
         now - 50_000,

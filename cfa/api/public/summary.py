@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from fnmatch import fnmatchcase
-from typing import Any
 from zoneinfo import ZoneInfo
 
 from cfa.api.public.days import CountsByDay, calendar_until, service_days
@@ -22,6 +21,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import recovered_at
 from cfa.statistics.spans import Span
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.api.services import Service
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.service_points import MAX_SERVICES
 
@@ -65,7 +65,7 @@ class SummaryBuilder:
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
         board = ServiceBoard(evaluator, catalogue, harmful, at, book)
         numbers = board.find(names=self._published)
-        self.rows = {row["name"]: row for row in map(board.row, numbers[:MAX_SERVICES])}
+        self.rows = {row.name: row for row in map(board.row, numbers[:MAX_SERVICES])}
         """The published services that the alarm engine knows, by name."""
         self._timelines = {name: book.timeline(name) for name in self.rows}
         self.calendar = calendar_until(at, self._inventory.time_zone)
@@ -176,43 +176,43 @@ class SummaryBuilder:
         if (row := self.rows.get(name)) is None:
             return public.Service(name=name, title=self._inventory.title_of(name), has_notice=has_notice)
         spans = ((window.start, min(window.end, self._at)) for window in windows)
-        job = self._evaluator.jobs.jobs.get(name) if row["job_only"] else None
+        job = self._evaluator.jobs.jobs.get(name) if row.job_only else None
         healthy = job.healthy_spans(self._at) if job else ()
-        timeline = self._timelines[name] if row["has_uptime"] else None
+        timeline = self._timelines[name] if row.has_uptime else None
         days = service_days(
-            self.calendar, counts or {}, row["objective"], impacts, spans, timeline=timeline, healthy=healthy
+            self.calendar, counts or {}, row.objective, impacts, spans, timeline=timeline, healthy=healthy
         )
         return public.Service(
             name=name,
             title=self._inventory.title_of(name),
             state=self._state(row, impacts),
             has_notice=has_notice,
-            has_uptime=row["has_uptime"],
-            uptime=row["uptime"],
-            uptime_estimated=row["uptime_estimated"],
-            uptime_meets_objective=None if row["uptime"] is None else row["uptime"] >= row["objective"],
-            downtime_seconds=row["downtime_seconds"],
-            planned_downtime_seconds=row["planned_downtime_seconds"],
-            availability=row["availability"],
-            meets_objective=None if row["availability"] is None else row["availability"] >= row["objective"],
+            has_uptime=row.has_uptime,
+            uptime=row.uptime,
+            uptime_estimated=row.uptime_estimated,
+            uptime_meets_objective=None if row.uptime is None else row.uptime >= row.objective,
+            downtime_seconds=row.downtime_seconds,
+            planned_downtime_seconds=row.planned_downtime_seconds,
+            availability=row.availability,
+            meets_objective=None if row.availability is None else row.availability >= row.objective,
             watched_since=self._watched_since(row, days),
             days=days,
         )
 
-    def _state(self, row: Mapping[str, Any], impacts: Sequence[Impact]) -> public.State:
+    def _state(self, row: Service, impacts: Sequence[Impact]) -> public.State:
         """Return a service's state on the board, unless that rests on old data or on failures that were planned."""
-        state = _STATES[row["state"]]
+        state = _STATES[row.state]
         if state not in ("disrupted", "degraded"):
             return state
-        if row["source"] == "canaries" and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
+        if row.source == "canaries" and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
             return "no_data"
         if any(impact.is_ongoing for impact in impacts):
             return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
         return "maintenance" if any(impact.is_planned for impact in impacts) else state
 
-    def _watched_since(self, row: Mapping[str, Any], days: Sequence[public.Day]) -> date | None:
+    def _watched_since(self, row: Service, days: Sequence[public.Day]) -> date | None:
         """Return the first day with data if it is recent. For a service with only counters, the ledger knows it."""
-        if row["watched_since"] is not None:
-            return datetime.fromtimestamp(row["watched_since"], ZoneInfo(self._inventory.time_zone)).date()
+        if row.watched_since is not None:
+            return datetime.fromtimestamp(row.watched_since, ZoneInfo(self._inventory.time_zone)).date()
         first = next((day.date for day in days if day.availability is not None), None)
         return first if first and first >= days[-AVAILABILITY_DAYS].date else None

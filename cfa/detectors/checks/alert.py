@@ -13,10 +13,10 @@ from typing import Literal
 import msgspec
 
 from cfa.detectors.checks.downtime import DowntimeMeter
-from cfa.incidents.flapping import Returns
-from cfa.incidents.incident import LEARNED_LATE, FailureExample, Severity, Span
 from cfa.statistics.spans import Stretch
 from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.wire.flapping import Returns
+from fivenines_core.wire.incident import LEARNED_LATE, FailureExample, Severity, Span
 from fivenines_core.wire.series import CutOff
 
 AlertKind = Literal["outage", "chronic", "location"]

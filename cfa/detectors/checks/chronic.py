@@ -12,7 +12,7 @@ from cfa.detectors.checks.location import MIN_LOCATION_SECONDS
 from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, ChronicTest
 from cfa.detectors.checks.target import GRACE_SECONDS
 from cfa.detectors.checks.votes import ServiceVotes
-from cfa.incidents.incident import Severity
+from fivenines_core.wire.incident import Severity
 
 
 class ChronicRule(msgspec.Struct, array_like=True):

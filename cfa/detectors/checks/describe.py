@@ -10,7 +10,13 @@ from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.servers.finding import FailureBreakdown, classify_failure
 from cfa.detectors.servers.server_view import side_of
-from cfa.incidents.incident import (
+from cfa.incidents.lifecycle import IncidentDetails
+from cfa.messages.checks import PARTIAL_REASONS
+from cfa.messages.description import example_of, failure_phrase, on_request
+from cfa.statistics.objective import Objective, failure_ratio_upper_bound, jeffreys_interval
+from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
+from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
+from fivenines_core.wire.incident import (
     AffectedService,
     BlastRadius,
     FailureExample,
@@ -19,12 +25,6 @@ from cfa.incidents.incident import (
     RecoveryEvidence,
     ServerAssessment,
 )
-from cfa.incidents.lifecycle import IncidentDetails
-from cfa.messages.checks import PARTIAL_REASONS
-from cfa.messages.description import example_of, failure_phrase, on_request
-from cfa.statistics.objective import Objective, failure_ratio_upper_bound, jeffreys_interval
-from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
-from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 
 NO_SERVERS = ServerAssessment()
 MAX_NAMES = 3

@@ -16,13 +16,14 @@ from cfa.detectors.checks.record import RecordedOutage, UptimeRecorder, WatchedT
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
 from cfa.detectors.checks.votes import Environment
-from cfa.incidents.incident import FailureExample, Incident, IncidentEvent, Severity
+from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.placement import IsGone, Placement
 from fivenines_core.model.subject import Subject, subject_of
 from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
+from fivenines_core.wire.incident import FailureExample, Severity
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import CutOff, FeedEntry, Reading
 from fivenines_core.wire.steps import decode_steps

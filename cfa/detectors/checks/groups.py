@@ -13,8 +13,7 @@ from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import BLIP, RECOVERED, RECOVERY_REASONS, Alert, AlertState
 from cfa.detectors.checks.describe import IncidentWriter, affected_service, plain_details
 from cfa.detectors.checks.false_alarm import earlier_outage, without_false_parts
-from cfa.incidents.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
-from cfa.incidents.incident import CENTRE_CUT_OFF, LEARNED_LATE, AffectedService, EventName, Incident, IncidentEvent
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
     Detection,
@@ -28,6 +27,8 @@ from cfa.incidents.lifecycle import (
 )
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
+from fivenines_core.wire.incident import LEARNED_LATE, AffectedService, EventName
 from fivenines_core.wire.series import CutOff
 
 SAME_TIME_SECONDS = 10.0

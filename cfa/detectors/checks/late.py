@@ -14,8 +14,8 @@ from cfa.detectors.checks.alert import BLIP, Alert, AlertCounts, Failure, Target
 from cfa.detectors.checks.results import ServiceResults
 from cfa.detectors.checks.target import Target, Timing, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
-from cfa.incidents.incident import LEARNED_LATE
 from cfa.statistics.spans import Stretch
+from fivenines_core.wire.incident import LEARNED_LATE
 from fivenines_core.wire.series import CutOff
 
 WAIT_SECONDS = 60.0

@@ -9,7 +9,7 @@ between the starts of failed probes; the passing of time adds none. It also page
 that started ten seconds later. A check with limited retries needs only the first, and the time in which a retry would
 have failed. Without a good result nothing resolves. An outage that has not paged ends as a blip at its first one.
 A partial failure must also have been healthy for a minute or three of its spans, and an outage that came back
-(:mod:`cfa.incidents.flapping`) for ten minutes. Mutes and :mod:`~cfa.detectors.checks.groups` then decide who is told.
+(:mod:`fivenines_core.wire.flapping`) for ten minutes. Mutes and :mod:`~cfa.detectors.checks.groups` then decide who is told.
 """
 
 import msgspec
@@ -19,8 +19,8 @@ from cfa.detectors.checks.late import LateResults
 from cfa.detectors.checks.rates import SPANS, RecentResults
 from cfa.detectors.checks.target import Target, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
-from cfa.incidents.incident import LEARNED_LATE, Span
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
+from fivenines_core.wire.incident import LEARNED_LATE, Span
 
 MIN_PARTIAL_RECOVERY_SECONDS = 60.0
 

@@ -11,11 +11,11 @@ from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.history import OutageHistory
 from cfa.detectors.checks.results import UNLISTED_CHECK, CheckResults, FailureEffect, ServiceResults
 from cfa.detectors.checks.target import GRACE_SECONDS, Target, locations_needed
-from cfa.incidents.incident import Severity
 from cfa.incidents.removal import IN_FLIGHT_SECONDS
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
 from fivenines_core.model.subject import Subject
+from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.series import CutOff
 
 KEPT_RECENT_FAILURES = 32

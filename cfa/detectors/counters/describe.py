@@ -15,22 +15,21 @@ from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.policy import MAX_TABLES_NAMED, SEGMENTS
 from cfa.detectors.counters.rowsets import sides
 from cfa.detectors.counters.table_index import VANTAGES
-from cfa.incidents.incident import (
-    BlastRadius,
-    FailureExample,
-    Finding,
-    Incident,
-    IncidentEvidence,
-    IncidentObservers,
-    ServerAssessment,
-    Side,
-    once_in_years,
-)
+from cfa.incidents.incident import Incident, once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.model.formatting import percent, time_of_day
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.incident import (
+    BlastRadius,
+    FailureExample,
+    Finding,
+    IncidentEvidence,
+    IncidentObservers,
+    ServerAssessment,
+    Side,
+)
 from fivenines_core.wire.observation import Vantage
 
 VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}

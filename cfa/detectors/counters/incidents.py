@@ -48,11 +48,12 @@ from cfa.detectors.counters.rings import BAD, EXCLUDED
 from cfa.detectors.counters.rowsets import distinct, union, within
 from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
 from cfa.incidents.actions import RESOLVED
-from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, Severity
+from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, append_event, apply_detection, with_details
 from cfa.statistics.objective import Verdict, jeffreys_interval, verdict
 from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.incident import Severity
 
 SCOPE_KINDS = ("table", "group", "tables", "service")
 """The kinds of scope, from narrowest to widest. ``tables`` means many tables that have no group in common."""

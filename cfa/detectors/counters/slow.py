@@ -16,11 +16,12 @@ from cfa.config.slow import SlowObjective
 from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.describe import AlertContext
 from cfa.detectors.counters.request_failures import MAX_SUBJECTS, ONE_CUSTOMER_ALONE, RequestFailureDetector, table_name
-from cfa.incidents.incident import FailureExample, IncidentEvent
+from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.model.subject import is_check, owner_of
+from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Reading

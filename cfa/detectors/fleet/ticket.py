@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from cfa.detectors.fleet.assessment import FleetAssessment, Problem
 from cfa.incidents.fleet_reasons import FleetReason
-from cfa.incidents.incident import BlastRadius, FailureExample
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.messages.locations import headline
 from fivenines_core.model.formatting import time_of_day
+from fivenines_core.wire.incident import BlastRadius, FailureExample
 
 MAX_EXAMPLES = 20
 _STOPS_ALL_PROBES = (FleetReason.SILENT, FleetReason.NEVER_REPORTED, FleetReason.UNTRUSTED, FleetReason.CLOCK_WRONG)

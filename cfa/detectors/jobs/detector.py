@@ -12,16 +12,7 @@ import msgspec
 
 from cfa.detectors.jobs.runs import FAILED, UNFINISHED, JobFailure
 from cfa.detectors.jobs.state import Job, JobState, read_job_state
-from cfa.incidents.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
-from cfa.incidents.incident import (
-    FIGURES,
-    BlastRadius,
-    FailureExample,
-    Incident,
-    IncidentEvent,
-    JobRuns,
-    RecoveryEvidence,
-)
+from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
     Detection,
@@ -35,6 +26,8 @@ from cfa.incidents.lifecycle import (
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
+from fivenines_core.wire.incident import BlastRadius, FailureExample, JobRuns, RecoveryEvidence
 from fivenines_core.wire.ping import Ping
 
 RECOVERED = "recovered"

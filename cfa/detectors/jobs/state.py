@@ -23,9 +23,9 @@ from cfa.detectors.jobs.runs import (
     Runs,
 )
 from cfa.detectors.jobs.tally import HALF_DAY_SECONDS, RunTally
-from cfa.incidents.incident import Span
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
+from fivenines_core.wire.incident import Span
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
 MAX_EXCUSED_PERIODS = 2.0

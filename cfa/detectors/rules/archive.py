@@ -12,9 +12,10 @@ from typing import Any
 import msgspec
 
 from cfa.config import DurabilityConfig
-from cfa.incidents.incident import Incident, ServerAssessment, Severity
+from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from fivenines_core.model.formatting import time_of_day
+from fivenines_core.wire.incident import ServerAssessment, Severity
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry
 
 AGE, BUDGET = DURABILITY_GAUGES

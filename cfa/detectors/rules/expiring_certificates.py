@@ -2,9 +2,9 @@
 
 from cfa.detectors.rules.certificate_dates import CertificateDates
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
-from cfa.incidents.incident import BlastRadius
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.incident import BlastRadius
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 

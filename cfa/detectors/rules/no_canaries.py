@@ -6,9 +6,9 @@ from when the silence was noticed, so a replay gives the same incident.
 """
 
 from cfa.config.policy import BLIND_SECONDS
-from cfa.incidents.incident import ServerAssessment
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from fivenines_core.model.formatting import time_of_day
+from fivenines_core.wire.incident import ServerAssessment
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
 TIMER_GRACE_SECONDS = 5.0

@@ -5,9 +5,9 @@ page, because the local region still serves its customers.
 """
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
-from cfa.incidents.incident import BlastRadius
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.incident import BlastRadius
 from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry
 

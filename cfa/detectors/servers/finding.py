@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from cfa.config.policy import KINDS, WRONG_ANSWERS_PAGE
-from cfa.incidents.incident import Finding, ServerAssessment
+from fivenines_core.wire.incident import Finding, ServerAssessment
 from fivenines_core.wire.observation import Phase
 
 MAJORITY = 0.5

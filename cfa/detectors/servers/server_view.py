@@ -19,7 +19,7 @@ from typing import Any
 
 import msgspec
 
-from cfa.incidents.incident import ServerAssessment, Side
+from fivenines_core.wire.incident import ServerAssessment, Side
 from fivenines_core.wire.observation import Outcome, Phase
 from fivenines_core.wire.series import FeedEntry, TargetState
 

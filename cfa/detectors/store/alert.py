@@ -18,11 +18,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.detectors.store.scan import Explanation, scope_mask
-from cfa.incidents.incident import Incident, ServerAssessment
+from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmState
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import Cube
 from cfa.statistics.impact import FailureRun, latest_failure_run
+from fivenines_core.wire.incident import ServerAssessment
 
 MAX_EXAMPLES = 5
 

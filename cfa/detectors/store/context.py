@@ -23,9 +23,9 @@ from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
 from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
 from cfa.detectors.store.scan import ScopeScan
-from cfa.incidents.incident import Severity
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import SIDES, Cube
+from fivenines_core.wire.incident import Severity
 
 REPORT_DELAY_SECONDS = 2.0
 """The time after a first failure by which all live canaries have reported; successes come in one-second batches."""

@@ -18,15 +18,7 @@ from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.scan import scope_mask
 from cfa.detectors.store.service_summary import failure_headline, services_of
-from cfa.incidents.incident import (
-    BlastRadius,
-    FailureExample,
-    IncidentEvidence,
-    IncidentObservers,
-    RecoveryEvidence,
-    ServerAssessment,
-    once_in_years,
-)
+from cfa.incidents.incident import once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import NO_NODE, SIDES, scope_of
@@ -39,6 +31,14 @@ from cfa.statistics.impact import (
 )
 from cfa.statistics.objective import failure_ratio_upper_bound, jeffreys_interval
 from fivenines_core.model.formatting import join_names, percent, time_of_day
+from fivenines_core.wire.incident import (
+    BlastRadius,
+    FailureExample,
+    IncidentEvidence,
+    IncidentObservers,
+    RecoveryEvidence,
+    ServerAssessment,
+)
 
 MIN_SIDE_RATIO = 0.2
 """Reads or writes are listed as affected if they have at least this fraction of the other side's failures."""

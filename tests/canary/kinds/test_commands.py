@@ -14,9 +14,9 @@ import uvloop
 
 from canary.kinds.command import quote_end
 from canary.protocols import process_group
-from cfa.incidents.incident import FailureExample
 from cfa.messages.description import response_facts
 from cfa.messages.message import MAX_QUOTE_WORDS
+from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.own_faults import OWN_FAULTS, STILL_RUNNING
 from tests.canary.kinds.connecting import attempts, reason, runner_of
 from tests.canary.kinds.examples import checks_in, example, probe_check, quoted, reasons_in

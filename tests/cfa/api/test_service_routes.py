@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from cfa.api import history
-from cfa.incidents.incident import TimelineEntry
 from cfa.state.database import Commit, StateStore
+from fivenines_core.wire.incident import TimelineEntry
 from tests.cfa.api.running_engine import collector, engine, post
 from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import FakeCollector, eventually, incident, serving

@@ -22,9 +22,10 @@ from cfa.delivery.routes import Routes
 from cfa.delivery.time_to_page import TimeToPage, summary
 from cfa.detectors.rules import failing_destinations
 from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
-from cfa.incidents.incident import BlastRadius, Incident, IncidentEvent
+from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.database import Commit, StateStore
+from fivenines_core.wire.incident import BlastRadius
 from tests.cfa.delivery.outbox_support import HandClock, Place, closed, plan, put
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, running, serving, updated
 

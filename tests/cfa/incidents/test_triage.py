@@ -22,11 +22,12 @@ from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue
 from cfa.incidents.actions import OperatorAction, RecordedAction, validate_action, validate_fields
-from cfa.incidents.incident import Episode, IncidentEvent
+from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import incident_id
 from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Evidence, Triage
 from cfa.state.database import Commit, StateStore
+from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.incidents.quiet_evaluator import Quiet
 from tests.cfa.on_call import OnCall, older_message

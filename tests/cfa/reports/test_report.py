@@ -15,7 +15,6 @@ import pytest
 
 from cfa import process as server
 from cfa.config import CfaConfig
-from cfa.incidents.incident import Episode
 from cfa.reports.build import build_report
 from cfa.reports.compute import compute_report
 from cfa.reports.files import ReportUnavailable, fetch_report, render, write_report
@@ -25,6 +24,7 @@ from cfa.reports.wording import availability, duration
 from cfa.services.ledgers import CombinedLedgers
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
+from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
 from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, UNREACHABLE, WEEK, row

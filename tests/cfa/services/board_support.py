@@ -3,6 +3,8 @@
 from dataclasses import replace
 from typing import Any
 
+import msgspec
+
 from cfa.engine.evaluator import Evaluator
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
@@ -18,7 +20,7 @@ def board_of(judge: Evaluator, later: float = 0.0) -> ServiceBoard:
 
 def rows(judge: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
     board = board_of(judge, later)
-    return {board.names[number]: board.row(number) for number in board.order}
+    return {board.names[number]: msgspec.to_builtins(board.row(number)) for number in board.order}
 
 
 def count(judge: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:

@@ -1,5 +1,6 @@
 """The service board's states, figures and order, from the real evaluator in virtual time."""
 
+import msgspec
 import pytest
 
 from cfa.api.metrics import render_in_chunks
@@ -45,11 +46,11 @@ def test_numbers_in_names_sort_by_value() -> None:
 def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evaluator) -> None:
     catalogue = ServiceCatalogue(shop_fails.config.services)
     board = ServiceBoard(shop_fails, catalogue, [], shop_fails.at)
-    found = service_detail(shop_fails, catalogue, board, *board.find(" SHO "))
+    found = msgspec.to_builtins(service_detail(shop_fails, catalogue, board, *board.find(" SHO ")))
     assert {cell["endpoint"] for cell in found["matrix"]} == {"shop-home", "shop-orders"}
     bad = {" ".join(part["scope"].values()): part["windows"]["5m"]["bad"] for part in found["parts"]}
     assert (bad["shop-home"], bad["shop-orders"], bad["az1"], len(bad)) == (0, 60, 20, 8)
-    assert service_detail(shop_fails, catalogue, board, *board.find("invoices"))["matrix"] == []
+    assert service_detail(shop_fails, catalogue, board, *board.find("invoices")).matrix == []
 
 
 @pytest.mark.parametrize(("kind", "state"), [("maintenance", "maintenance"), ("silence", "failing")])
@@ -119,5 +120,5 @@ def test_a_limit_keeps_the_counted_parts_that_fail() -> None:
     count(evaluator, 11, "canary", 3, operation=OperationClass.STRONG_READ)
     catalogue = ServiceCatalogue(())
     board = ServiceBoard(evaluator, catalogue, [], evaluator.at)
-    found = service_detail(evaluator, catalogue, board, *board.find("shop"), limit=2)
+    found = msgspec.to_builtins(service_detail(evaluator, catalogue, board, *board.find("shop"), limit=2))
     assert ([part["scope"]["table"] for part in found["parts"]], found["parts_omitted"]) == (["shop/b", "shop/d"], 2)

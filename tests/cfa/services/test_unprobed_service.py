@@ -5,8 +5,8 @@ import pytest
 from rich.console import Console
 
 from dashboards.console.overview import condition
-from dashboards.console.payloads.services import Service
 from fivenines.commands.overview import render_service_detail
+from fivenines_core.wire.api.services import Service
 from tests.cfa.services.board_support import count, rows
 from tests.cfa.services.check_runs import run, service
 

@@ -17,8 +17,10 @@ from cfa.feeds.port import FeedState
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
 from cfa.reports.edition import Edition
-from dashboards.console.payloads import incidents, monitoring, reports, services
 from fivenines.commands.views import incident_table, incident_text, render_banner
+from fivenines_core.wire.api import incidents, monitoring, reports, services
+from fivenines_core.wire.api.reading import read as read_as
+from fivenines_core.wire.api.status import Status
 from fivenines_core.wire.series import TargetState
 from fivenines_core.wire.troubles import Trouble, TroubleKind
 from tests.cfa import world
@@ -37,6 +39,8 @@ LISTS = (inspect.ListType, inspect.VarTupleType)
 
 def mismatches(written: inspect.Type, read: inspect.Type, path: str = "$") -> list[str]:
     """Return the places at which a value of the type ``written`` may not decode as ``read``."""
+    if written == read:
+        return []
     if isinstance(written, inspect.UnionType):
         return [place for option in written.types for place in mismatches(option, read, path)]
     if isinstance(read, inspect.UnionType):
@@ -52,13 +56,12 @@ def mismatches(written: inspect.Type, read: inspect.Type, path: str = "$") -> li
         return mismatches(written.value_type, read.value_type, f"{path}[]")
     if isinstance(written, inspect.LiteralType):
         return [] if read == inspect.StrType() and {*map(type, written.values)} == {str} else [path]
-    return [] if written == read or (written, read) == (inspect.IntType(), inspect.FloatType()) else [path]
+    return [] if (written, read) == (inspect.IntType(), inspect.FloatType()) else [path]
 
 
 @pytest.mark.parametrize(
     ("written", "read"),
     [
-        (Incident, incidents.Incident),
         (Mute, monitoring.Mute),
         (FeedState, monitoring.Feed),
         (TargetState, monitoring.Target),
@@ -109,9 +112,10 @@ async def test_a_field_that_cannot_be_read_hides_no_incident() -> None:
     assert incident["title"] in listed
     assert "An odd one" in listed
     assert "An odd one" in own
-    assert printed(incident_table([incident, odd])).count("PAGE") == 2
-    assert "An odd one" in incident_text(odd)
-    assert "2 incidents" in render_banner(answers["status"], [incident, odd]).plain
+    both = read_as([incident, odd], list[incidents.Incident])
+    assert printed(incident_table(both)).count("PAGE") == 2
+    assert "An odd one" in incident_text(both[1])
+    assert "2 incidents" in render_banner(read_as(answers["status"], Status), both).plain
 
 
 async def test_an_incident_that_cannot_be_worded_is_listed_by_its_summary(tmp_path) -> None:
@@ -188,7 +192,7 @@ async def assert_readable(readers) -> None:
     assert "No alarm engine" not in await readers.page("/") + await readers.page("/monitoring")
     assert await readers.status(detail=True)
     for name in (row["name"] for row in overview["services"]):
-        msgspec.convert(await readers.fetch(f"/v1/services/{name}"), services.Service)
+        msgspec.convert(await readers.fetch(f"/v1/services/{name}"), services.ServiceDetail)
         for text in (await readers.page(f"/services/{name}"), await readers.status(name), await readers.status()):
             assert name in text
     listed = msgspec.convert(await readers.fetch("/v1/incidents?limit=1000"), incidents.Incidents).incidents

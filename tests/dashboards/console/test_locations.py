@@ -7,6 +7,8 @@ from rich.console import Console
 
 from fivenines.commands.overview import render_overview
 from fivenines.commands.views import render_matrix
+from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api.status import Cell
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from tests.cfa.detectors.checks.story import Story
@@ -78,5 +80,5 @@ def test_a_check_names_each_of_thirty_locations_in_the_terminal() -> None:
     story = Story({"shop": {}}, locations=tuple(f"edge-{number:02}" for number in range(30)))
     story.run(3)
     terminal = Console(file=io.StringIO(), width=80)
-    terminal.print(*render_matrix(answers_of(story.evaluator)["services"][0]))
+    terminal.print(*render_matrix(read(answers_of(story.evaluator)["services"][0]["matrix"], list[Cell])))
     assert all(f"{name}:" in terminal.file.getvalue() for name in story.locations)

@@ -1,16 +1,16 @@
 """The console's display of acknowledgements, silences, notes, an incident's parts and evidence of recovery."""
 
 import aiohttp
-import msgspec
 
 from dashboards.console import incident
-from dashboards.console.payloads.incidents import Incident
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.reading import read
 from tests.dashboards import samples
 from tests.dashboards.conftest import console
 
 
 def cards(name: str) -> list[incident.IncidentCard]:
-    return [incident.card(msgspec.convert(one, Incident), samples.NOW, "UTC") for one in samples.state(name)["open"]]
+    return [incident.card(read(one, Incident), samples.NOW, "UTC") for one in samples.state(name)["open"]]
 
 
 def test_a_card_says_who_took_it_or_that_nobody_did() -> None:

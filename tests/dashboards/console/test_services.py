@@ -9,10 +9,10 @@ from msgspec import convert
 
 from dashboards.console import graphs, incident, overview
 from dashboards.console.mute_form import MuteForm, to_request_body
-from dashboards.console.payloads.history import IncidentSpan, Series
-from dashboards.console.payloads.incidents import Incident
-from dashboards.console.payloads.monitoring import Monitoring
-from dashboards.console.payloads.services import Service, Services
+from fivenines_core.wire.api.history import IncidentSpan, Series
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.monitoring import Monitoring
+from fivenines_core.wire.api.services import Service, Services
 from tests.dashboards.sample_services import listing, outage, row
 from tests.dashboards.samples import NOW, state
 

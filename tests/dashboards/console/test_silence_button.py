@@ -5,14 +5,16 @@ import pytest
 from cfa.incidents.silence import Mute
 from dashboards.console.incident import silence_scope, silence_severity, silence_text
 from dashboards.console.mute_form import MuteForm, to_request_body
-from dashboards.console.payloads.incidents import AffectedService, Incident, parse_incident
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.incident import AffectedService
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START, ZONES
 
 
 def press_silence(story):
     """Silence the latest incident as the button does, and return the dialog's text."""
-    incident = parse_incident(story.evaluator.incidents()[0].to_json())
+    incident = read(story.evaluator.incidents()[0].to_json(), Incident)
     form = MuteForm(by="ada", scope=silence_scope(incident), duration="1h", severity=silence_severity(incident))
     body, times = to_request_body(form), {"starts_at": START, "ends_at": START + 3600}
     mute = Mute(id="s-1", kind="silence", scope=body["scope"], severity=body["severity"], author="ada", **times)
@@ -44,8 +46,12 @@ def test_on_a_locations_ticket_it_mutes_no_page():
 @pytest.mark.parametrize(
     ("fields", "scope", "text"),
     [
-        ({"scope": {"zone": "az1"}, "affected": [AffectedService(service="shop")]}, {"service": "shop"}, "about shop."),
-        ({"affected": [AffectedService(service="a,b")]}, {"service": "a[,]b"}, "about a,b."),
+        (
+            {"scope": {"zone": "az1"}, "affected": [AffectedService(service="shop", state="failing", scope={})]},
+            {"service": "shop"},
+            "about shop.",
+        ),
+        ({"affected": [AffectedService(service="a,b", state="failing", scope={})]}, {"service": "a[,]b"}, "about a,b."),
         ({"scope": {"service": "backup"}}, {"service": "backup"}, "about service backup."),
         ({"scope": {"region": "local"}}, {"region": "local"}, "Nobody is notified about any service."),
         ({"scope": {"region": "local"}, "severity": "ticket"}, {"region": "local"}, "Pages still are."),

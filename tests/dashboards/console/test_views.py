@@ -1,5 +1,6 @@
 """The view models of the overview and incident pages."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
 
@@ -9,9 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboards.console import banner, budget, evidence, matrix
-from dashboards.console.payloads.incidents import Incident
-from dashboards.console.payloads.status import Cell, Status, Window
 from fivenines.commands.views import describe_slow_detection
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api.status import Cell, Status, Window
 from tests.dashboards import samples
 
 
@@ -21,8 +23,8 @@ def known(name: str, **changes: Any) -> SimpleNamespace:
     answers["status"] |= changes
     return SimpleNamespace(
         status=msgspec.convert(answers["status"], Status),
-        open_incidents=msgspec.convert(answers["open"], list[Incident]),
-        closed_incidents=msgspec.convert(answers["closed"], list[Incident]),
+        open_incidents=read(answers["open"], list[Incident]),
+        closed_incidents=read(answers["closed"], list[Incident]),
     )
 
 
@@ -68,7 +70,7 @@ def test_what_is_asked_and_has_never_answered_is_red() -> None:
     told = banner.choose_banner(status, None, ())
     assert (told.mood, told.title) == ("failing", "carts has never responded")
     (page, *_) = known("zone_down").open_incidents
-    assert banner.choose_banner(status, None, [msgspec.structs.replace(page, severity="ticket")]) == told
+    assert banner.choose_banner(status, None, [replace(page, severity="ticket")]) == told
     assert banner.choose_banner(status, None, [page]).title == "1 incident"
     just_begun = msgspec.structs.replace(silent, unobserved=2)
     assert banner.choose_banner(msgspec.structs.replace(status, matrix=[just_begun]), None, ()).title.startswith(
@@ -96,12 +98,12 @@ def test_failures_without_incident_are_told() -> None:
 def test_failures_of_an_incident_that_has_just_closed_are_told_as_its_own() -> None:
     """What was paged a minute ago is not called "not enough for an alarm"; what closed earlier explains nothing."""
     state = known("well", matrix=samples.matrix({"az3": (29, 1)}))
-    incident_over = msgspec.convert(samples.incident(state="closed", closed_at=samples.NOW - 20), Incident)
+    incident_over = read(samples.incident(state="closed", closed_at=samples.NOW - 20), Incident)
     told = banner.choose_banner(state.status, None, (), [incident_over])
     assert told.title == "An incident was just resolved"
     assert told.detail.startswith("store: down in zone az1; ")
-    long_over = msgspec.structs.replace(incident_over, closed_at=samples.NOW - 61)
-    taken_in = msgspec.structs.replace(incident_over, folded_into="i-other")
+    long_over = replace(incident_over, closed_at=samples.NOW - 61)
+    taken_in = replace(incident_over, folded_into="i-other")
     assert banner.choose_banner(state.status, None, (), [long_over, taken_in]).title == "No incident, a few failures"
 
 
@@ -115,7 +117,7 @@ def test_a_calm_minute_after_a_bad_one_says_so() -> None:
 def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
     """Nobody was paged, and the banner says so."""
     state = known("zone_down")
-    tickets = [msgspec.structs.replace(i, severity="ticket") for i in state.open_incidents]
+    tickets = [replace(i, severity="ticket") for i in state.open_incidents]
     told = banner.choose_banner(state.status, None, tickets)
     assert (told.mood, told.title) == ("warn", "1 ticket")
     assert "Nobody was paged" in told.detail
@@ -182,12 +184,12 @@ def test_what_is_asked_seldom_says_how_late_an_outage_is_seen() -> None:
     seldom = well | {"scope": {"service": "shop"}, "outage_seen_after_seconds": 3_600}
     counted = well | {"scope": {"table": "orders"}, "outage_seen_after_seconds": 18_000}
     status = samples.status(availability=[well | {"outage_seen_after_seconds": 2}, seldom], seen_late=[counted])
-    read = known("well", **status).status
-    groups = budget.build_groups([*read.availability, *read.seen_late])
+    parsed = known("well", **status).status
+    groups = budget.build_groups([*parsed.availability, *parsed.seen_late])
     said = {row.scope: row.late for group in groups for row in group.rows}
     after = "an outage is seen after"
     assert said == {"local": "", "shop": f"{after} 1 h", "orders": f"{after} 5 h"}
-    assert describe_slow_detection(status) == f"shop reads, {said['shop']}; orders reads, {said['orders']}"
+    assert describe_slow_detection(parsed) == f"shop reads, {said['shop']}; orders reads, {said['orders']}"
 
 
 def test_windows_say_n_and_what_is_missing() -> None:

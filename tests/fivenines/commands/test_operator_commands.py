@@ -16,6 +16,8 @@ from cfa.config import CfaConfig
 from collector.config import CollectorConfig
 from fivenines.cli import app
 from fivenines.commands.views import incident_text
+from fivenines_core.wire.api.incidents import Incident as IncidentView
+from fivenines_core.wire.api.reading import read
 from tests.cfa.shell_world import incident
 from tests.ports import free_port
 
@@ -230,7 +232,7 @@ def test_nobody_there_is_told_with_the_remedy(config: Path) -> None:
     ],
 )
 def test_a_ticket_says_where_it_went(told: dict[str, float | None], said: str) -> None:
-    assert said in incident_text(incident(severity="ticket").to_json() | {"told": told})
+    assert said in incident_text(read(incident(severity="ticket").to_json() | {"told": told}, IncidentView))
 
 
 def test_an_incident_as_text_tells_who_took_it_and_why_it_is_over() -> None:
@@ -238,7 +240,7 @@ def test_an_incident_as_text_tells_who_took_it_and_why_it_is_over() -> None:
     one = incident(acknowledged_at=1.0, acknowledged_by="bob", muted_by=("s-1",), folded_into="i-two").to_json()
     one["recovery"] = {"successes": 138, "hosts": ["a", "b"], "quiet_seconds": 46.0, "share_at_most": 0.02147}
     one["recovery"]["last_failure_at"] = 1.0
-    text = incident_text(one)
+    text = incident_text(read(one, IncidentView))
     for words in ("by bob", "s-1", "i-two"):
         assert words in text
 

@@ -1,6 +1,8 @@
 """An incident that was reopened, on the console and in the terminal."""
 
 from fivenines.commands.views import incident_table, incident_text
+from fivenines_core.wire.api.incidents import Incident as IncidentView
+from fivenines_core.wire.api.reading import read
 from tests.cfa.detectors.checks.story import Story, down
 from tests.dashboards.console.page_support import pages
 from tests.dashboards.engine_answers import answers_of
@@ -16,5 +18,5 @@ async def test_a_service_that_fails_again_is_shown_everywhere() -> None:
     assert incident["earlier"][0]["affected"]
     for page in await pages(answers, "/", "/incidents", "/services/shop", f"/incidents/{incident['id']}"):
         assert "HTTP 500" in page
-    assert "Reopened" in incident_text(incident)
-    assert incident_table([incident]).row_count == 1
+    assert "Reopened" in incident_text(read(incident, IncidentView))
+    assert incident_table([read(incident, IncidentView)]).row_count == 1

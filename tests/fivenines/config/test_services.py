@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from cfa.delivery.routes import Routes
-from cfa.incidents.incident import BlastRadius
 from fivenines.config import Config, ConfigError, parse
 from fivenines.embedded.resolved import read_resolved, save
+from fivenines_core.wire.incident import BlastRadius
 from tests.cfa.shell_world import incident
 
 SHOP = """

@@ -8,7 +8,7 @@ import pytest
 from cfa.api.public.days import calendar_until
 from cfa.api.public.impact import affects_customers
 from cfa.incidents.actions import OperatorAction
-from cfa.incidents.incident import IncidentEvidence
+from fivenines_core.wire.incident import IncidentEvidence
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.shell_world import incident
 from tests.cfa.status_story import StatusStory, second_of

@@ -21,7 +21,8 @@ from cfa.deployments.mitigation.decision import (
 )
 from cfa.deployments.mitigation.hooks import HookFailed, call
 from cfa.deployments.mitigation.mitigator import Journal, Mitigator
-from cfa.incidents.incident import Incident, IncidentEvidence, IncidentObservers
+from cfa.incidents.incident import Incident
+from fivenines_core.wire.incident import IncidentEvidence, IncidentObservers
 
 HOOKS = (
     Hook(name="shift-zone", on="zone", url="http://127.0.0.1:1/"),

@@ -9,9 +9,9 @@ from itertools import pairwise
 
 import pytest
 
-from cfa.incidents.incident import LEARNED_LATE
 from fivenines_core.model.inventory import MonitoredCheck
 from fivenines_core.model.page_after import possible_waits
+from fivenines_core.wire.incident import LEARNED_LATE
 from tests.check_simulation.faults import Fault, Message
 from tests.check_simulation.scenario import Restart, Scenario, Silence, service_name
 from tests.check_simulation.world import Run, simulate

@@ -10,8 +10,9 @@ import pytest
 from cfa.bulk import runner as lanes
 from cfa.bulk.source import Entry
 from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
-from cfa.incidents.incident import BlastRadius, Incident, IncidentEvidence
+from cfa.incidents.incident import Incident
 from cfa.state.database import Commit, StateStore
+from fivenines_core.wire.incident import BlastRadius, IncidentEvidence
 from tests.cfa.bulk.notifications import lines, told
 from tests.cfa.bulk.runner_support import TABLES, Collector, dying, live, outcome, story
 from tests.cfa.detectors.counters.feeding import BEGIN, Feeding

@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.detectors.servers.server_view import ServersView, side_of
-from cfa.incidents.incident import ServerAssessment
+from fivenines_core.wire.incident import ServerAssessment
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState
 

@@ -1,10 +1,10 @@
-"""The alarm engine's list of finished reports, as the console reads it (pure)."""
+"""The alarm engine's list of finished reports (pure)."""
 
 import msgspec
 
 
 class Report(msgspec.Struct, frozen=True, kw_only=True):
-    """One report that the alarm engine has generated. Its page is the first of its files."""
+    """A finished report. Its page is the first of its files. ``key`` is empty for the full report without a title."""
 
     period: str
     made_at: float | None = None
@@ -17,7 +17,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Reports(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of ``GET /v1/reports``."""
+    """The response of ``GET /v1/reports``. ``next_at`` is when the earliest of all is due."""
 
     next_at: float | None = None
     reports: list[Report] = []

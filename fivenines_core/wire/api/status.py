@@ -2,11 +2,15 @@
 
 import msgspec
 
-from dashboards.console.payloads.monitoring import Feed, Mute, Target, UntrustedHost
+from fivenines_core.wire.api.monitoring import Health, Target
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
-    """The last minute's probe results for one zone × endpoint × operation × connection."""
+    """The last minute's probe results for one zone × endpoint × operation × connection.
+
+    ``verdict`` is ``ok``, ``breach``, ``not_enough_evidence`` or ``unobserved``. ``due_in_seconds`` is the time until
+    the next probe of a rarely probed cell; it is 0 if the cell has a result, or if one is overdue.
+    """
 
     zone: str
     endpoint: str
@@ -22,15 +26,24 @@ class Cell(msgspec.Struct, frozen=True, kw_only=True):
     latency_ms_p99: float | None = None
     last_at: float | None = None
     due_in_seconds: float = 0.0
-    """The time until the next probe of a rarely probed cell. It is 0 if the cell has a result, or if one is overdue."""
 
 
-class Window(msgspec.Struct, frozen=True, kw_only=True):
-    """The good and bad counts of one rolling window, with the resulting availability and error budget."""
+class WindowCounts(msgspec.Struct, frozen=True, kw_only=True):
+    """The good and bad attempts of one rolling window. Without any, ``availability`` is null."""
 
     good: int = 0
     bad: int = 0
     availability: float | None = None
+
+
+class Window(WindowCounts, frozen=True, kw_only=True):
+    """A window's counts, with the 95 % Jeffreys interval of the availability and the error budget.
+
+    Only a month has ``whole``, which is false if it began before the oldest counts in memory.
+    """
+
+    excluded: int = 0
+    whole: bool = True
     availability_low: float | None = None
     availability_high: float | None = None
     burn_rate: float | None = None
@@ -44,27 +57,27 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
     scope: dict[str, str]
     side: str
     windows: dict[str, Window] = {}
+    month: Window | None = None
     outage_seen_after_seconds: float | None = None
 
 
-class Status(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of ``GET /v1/status``."""
+class Status(Health, msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/status``.
+
+    ``availability`` has the windows ``5m 30m 1h 6h 1d 7d 30d`` of the region, and of every service, zone, endpoint,
+    zone × endpoint, operation, table and partition. ``seen_late`` has up to twenty such rows of tables that no canary
+    probes, where an outage would be detected late.
+    """
 
     at: float
     region: str = ""
+    time_zone: str = "UTC"
     objective: float | None = None
-    ready: bool = False
     cells_answered: int = 0
     cells_expected: int = 0
-    data_age_seconds: float | None = None
     matrix: list[Cell] = []
     availability: list[Availability] = []
     seen_late: list[Availability] = []
-    """Tables that no canary probes, where an outage would be detected late."""
-    recused: list[UntrustedHost] = []
     targets: list[Target] = []
-    feeds: list[Feed] = []
     incidents_open: int = 0
-    feed_error: str | None = None
     false_pages_per_year: float | None = None
-    mutes: list[Mute] = []

@@ -1,8 +1,9 @@
 """The state of fivenines itself, and of silences and maintenance windows (pure)."""
 
+from typing import Any
+
 import msgspec
 
-from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.notice import Notice
 
 
@@ -16,7 +17,7 @@ class UntrustedHost(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Target(msgspec.Struct, frozen=True, kw_only=True):
-    """A scraped server, and whether its last scrape succeeded."""
+    """A scraped server. If it is not ``up``, ``detail`` has the reason, as a code such as ``connect_refused``."""
 
     target: str
     zone: str = ""
@@ -24,16 +25,10 @@ class Target(msgspec.Struct, frozen=True, kw_only=True):
     up: bool = False
     at: float | None = None
     detail: str = ""
-    """The reason that it is down, as a code such as ``connect_refused``."""
-
-    @property
-    def description(self) -> str:
-        """The target's name, with the reason if it is down."""
-        return f"{self.target} ({phrase_of(self.detail)})" if self.detail else self.target
 
 
 class Feed(msgspec.Struct, frozen=True, kw_only=True):
-    """A collector, and whether the alarm engine can read its feed of results."""
+    """A collector, and whether the alarm engine can read its results. ``since`` is null before the first try."""
 
     url: str
     ok: bool = False
@@ -49,7 +44,11 @@ class Span(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Mute(msgspec.Struct, frozen=True, kw_only=True):
-    """A silence or a maintenance window. ``next`` is the current occurrence, or else the upcoming one."""
+    """A silence or a maintenance window. ``next`` is the current occurrence, or else the upcoming one.
+
+    The times of a repeating window are those of the first; in the status, of the present one. ``exclude`` takes its
+    downtime out of the figures, and ``needs`` maps dependent services to what they need.
+    """
 
     id: str
     kind: str = "silence"
@@ -65,6 +64,9 @@ class Mute(msgspec.Struct, frozen=True, kw_only=True):
     exclude: bool = False
     repeat: str | None = None
     time_zone: str | None = None
+    expired_at: float | None = None
+    expired_by: str | None = None
+    needs: dict[str, list[str]] = {}
     next: Span | None = None
     in_force: bool = True
 
@@ -75,7 +77,7 @@ class Mute(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Mutes(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of ``GET /v1/maintenance`` and ``GET /v1/silences``."""
+    """The response of ``GET /v1/maintenance``, ``/v1/silences`` or ``/v1/notices``, with the list of that name."""
 
     maintenance: list[Mute] = []
     silences: list[Mute] = []
@@ -93,6 +95,9 @@ class Destination(msgspec.Struct, frozen=True, kw_only=True):
     """A destination for notifications, and whether it is failing."""
 
     name: str
+    pending: int = 0
+    page_waits_seconds: float = 0.0
+    taken_at: float | None = None
     broken: bool = False
     last_error: str | None = None
 
@@ -102,30 +107,61 @@ class EnginePair(msgspec.Struct, frozen=True, kw_only=True):
 
     name: str
     holder: str | None = None
+    active: bool = False
+    epoch: int | None = None
+    lease_seconds_left: float = 0.0
+    takeovers: int = 0
+    lag_seconds: float | None = None
+    problem: str | None = None
     peer_console: str | None = None
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of the destinations."""
+    """The state of the destinations.
+
+    ``time_to_page`` has ``pages``, ``p50_seconds``, ``p95_seconds`` and ``most_seconds``. ``heartbeat`` has ``sent_at``,
+    ``last_error`` and ``sent``. ``fire_drill`` is the response of ``GET /v1/fire-drills`` without ``drills``.
+    """
 
     destinations: list[Destination] = []
     pair: EnginePair | None = None
+    time_to_page: dict[str, Any] | None = None
+    heartbeat: dict[str, Any] | None = None
+    fire_drill: dict[str, Any] | None = None
 
 
-class Monitoring(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of fivenines itself."""
+class FailedTask(msgspec.Struct, frozen=True, kw_only=True):
+    """A background task that has failed since the start. It is ``ill`` if that was within ten minutes."""
 
+    name: str
+    failures: int = 0
+    failed_at: float | None = None
+    error: str | None = None
+    begins_again_in_seconds: float | None = None
+    ill: bool = False
+
+
+class Health(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of the alarm engine and its sources. ``mutes`` are those in force."""
+
+    state: str = ""
     ready: bool = False
     reason: str | None = None
     data_age_seconds: float | None = None
-    canaries: Canaries = Canaries()
     feed_error: str | None = None
-    services_not_followed: int = 0
-    targets_down: list[Target] = []
     recused: list[UntrustedHost] = []
     mutes: list[Mute] = []
     feeds: list[Feed] = []
     delivery: Delivery = Delivery()
+    tasks: list[FailedTask] = []
+
+
+class Monitoring(Health, frozen=True, kw_only=True):
+    """The state of fivenines itself. ``services_not_followed`` counts those for which the engine has no room."""
+
+    canaries: Canaries = Canaries()
+    services_not_followed: int = 0
+    targets_down: list[Target] = []
     destination_titles: dict[str, str] = {}
 
     def title_of(self, destination: str) -> str:

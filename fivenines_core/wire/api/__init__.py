@@ -1,8 +1,6 @@
-"""The alarm engine's JSON responses, as the structs that the console decodes them into.
+"""The types of the alarm engine's API, which the engine, the console and the terminal share.
 
-Unknown keys are ignored and missing ones default to "not reported", so that a newer alarm engine does not break the
-console. A value of the wrong type raises ``msgspec.ValidationError``, but ``parse_incident`` only leaves out that
-field. ``docs/reference/api.md`` specifies the API.
+Their docstrings are published in ``GET /v1/openapi.json``. A default stands for "not reported", as by an older engine.
 
 These field names recur:
 

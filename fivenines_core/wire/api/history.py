@@ -6,6 +6,7 @@ import msgspec
 class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
     """The time span of an incident. ``end`` is None while it is open."""
 
+    id: str = ""
     severity: str = "page"
     start: float
     end: float | None = None
@@ -22,9 +23,11 @@ class LocationCounts(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Series(msgspec.Struct, frozen=True, kw_only=True):
-    """One service over time; the first three fields come from its :class:`History`.
+    """One service over time. The console fills in the first three fields from its ``History``.
 
-    ``interval_seconds`` is the time between its probes. ``locations`` is None unless it was requested and is known.
+    A step without attempts is null. ``uptime`` and ``downtime_seconds`` are null for a service without uptime, and their
+    steps if unwatched or over 90 days old. ``interval_seconds`` is the time between its probes. ``locations`` is null
+    unless it was requested and is known.
     """
 
     start: float = 0.0
@@ -61,6 +64,8 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
 class History(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/history``."""
 
+    at: float = 0.0
+    range: str | None = None
     start: float
     step: float
     ledgers_missing: list[str] = []

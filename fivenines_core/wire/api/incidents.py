@@ -1,0 +1,102 @@
+"""Incidents and their notifications (pure)."""
+
+from dataclasses import dataclass, field
+
+import msgspec
+
+from fivenines_core.wire.incident import FailureExample, IncidentRecord, Severity, Side
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Incident(IncidentRecord):
+    """An ``IncidentRecord`` with its wording and deliveries.
+
+    * ``title``: what fails and where. Show this instead of parsing ``summary``.
+    * ``next_steps``: what to do, in order; empty once it has recovered.
+    * ``time_zone``: the configured zone, in which to show times.
+    * ``ended_at``, ``duration_seconds``: the end of the failure, which is before ``closed_at``, and its length.
+    * ``told``: the destinations other than the log, and when each first accepted a notification, if it has.
+    * ``destination_titles``: their titles by name; not in a webhook's body.
+    * ``message``: the text that a destination would be sent now; only in responses with a single incident.
+    * ``recovered_at``: set while everything works again but it stays open; only in searches and the service list.
+    """
+
+    title: str = ""
+    next_steps: tuple[str, ...] = ()
+    time_zone: str = "UTC"
+    ended_at: float | None = None
+    duration_seconds: float | None = None
+    told: dict[str, float | None] | None = None
+    destination_titles: dict[str, str] = field(default_factory=dict)
+    message: str = ""
+    recovered_at: float | None = None
+
+    # The engine must set these, but a reader shows an incident of which it understands only the id.
+    severity: Severity = "watch"
+    scope: dict[str, str] = field(default_factory=dict)
+    operations: tuple[str, ...] = ()
+    side: Side = "client"
+    opened_at: float = 0.0
+    first_failure_at: float = 0.0
+    reason: str = ""
+    summary: str = ""
+
+    @property
+    def started_at(self) -> float:
+        """The time of the first failure, or else of the opening."""
+        return self.first_failure_at or self.opened_at
+
+    @property
+    def works_since(self) -> float | None:
+        """The time of a recovery that has yet to last. Only searches have ``recovered_at``; else the parts tell."""
+        times = [part.recovered_at or 0.0 for part in self.affected if part.state != "recovered"]
+        return self.recovered_at or (max(times) if self.state == "open" and times and all(times) else None)
+
+    @property
+    def downtime(self) -> float | None:
+        """The longest downtime among its services, if it has one."""
+        return max((part.downtime_seconds or 0.0 for part in self.affected), default=None) or None
+
+    @property
+    def failed_requests(self) -> list[FailureExample]:
+        """The examples that are requests. The others describe something else, such as an expiring certificate."""
+        return [example for example in self.examples if example.operation or example.asked]
+
+    @property
+    def is_about_checks(self) -> bool:
+        """True if checks of the user's own services fail, rather than requests to a database."""
+        return self.blast_radius.operations == ("check",)
+
+    @property
+    def may_still_fail(self) -> bool:
+        """True if the incident was closed without evidence that the failures have ended, which leaves a next step."""
+        return self.state != "open" and bool(self.folded_into or self.next_steps)
+
+
+class Incidents(msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/incidents``. Only a search has ``total``."""
+
+    incidents: list[Incident] = []
+    total: int = 0
+
+
+class Notification(msgspec.Struct, frozen=True, kw_only=True):
+    """One notification to a destination. ``event`` is ``trigger``, ``update`` or ``resolve``."""
+
+    incident: str
+    event: str = ""
+    n: int = 0
+    at: float | None = None
+    severity: str = ""
+    destination: str = ""
+    created_at: float | None = None
+    delivered_at: float | None = None
+    attempts: int = 0
+    last_error: str | None = None
+    abandoned: bool = False
+
+
+class Notifications(msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/pages``."""
+
+    pages: list[Notification] = []

@@ -1,0 +1,52 @@
+"""Read the response of an alarm engine that may be of another release (pure)."""
+
+from dataclasses import is_dataclass
+from functools import cache
+from types import UnionType
+from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin, get_type_hints
+
+import msgspec
+
+from fivenines_core.wire.api.incidents import Incident
+
+T = TypeVar("T")
+_field_types = cache(get_type_hints)
+
+
+def read(value: object, kind: type[T]) -> T:
+    """Convert decoded JSON to ``kind``, or raise ``msgspec.ValidationError``.
+
+    Unknown keys are ignored, and a ``Literal`` accepts any text. An incident's field of the wrong type is left out, so
+    that it hides neither that incident nor the others.
+    """
+    return cast("T", _read(value, kind))
+
+
+def _read(value: object, kind: Any) -> object:
+    try:
+        return msgspec.convert(value, kind, strict=False)
+    except msgspec.ValidationError:
+        origin, arguments = get_origin(kind), get_args(kind)
+        if origin is Literal and isinstance(value, str):
+            return value
+        if origin in (Union, UnionType):  # X | None
+            return _read(value, arguments[0])
+        if (origin is list or ... in arguments) and isinstance(value, list | tuple):
+            return origin(_read(item, arguments[0]) for item in value)
+        if (is_dataclass(kind) or hasattr(kind, "__struct_fields__")) and isinstance(value, dict):
+            return _read_record(value, kind)
+        raise
+
+
+def _read_record(value: dict[str, object], kind: Any) -> object:
+    fields, types = {}, _field_types(kind)
+    for name in value.keys() & types.keys():
+        try:
+            fields[name] = _read(value[name], types[name])
+        except msgspec.ValidationError as error:
+            if kind is not Incident:
+                raise msgspec.ValidationError(f"{name}: {error}") from error
+    try:
+        return kind(**fields)
+    except TypeError as error:  # a required field is missing
+        raise msgspec.ValidationError(str(error)) from error

@@ -1,0 +1,244 @@
+"""Services with their checks and jobs, from ``GET /v1/services`` (pure)."""
+
+import msgspec
+
+from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api.monitoring import Monitoring
+from fivenines_core.wire.api.status import Cell, WindowCounts
+from fivenines_core.wire.steps import TimedStep
+
+
+class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
+    """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``."""
+
+    scope: dict[str, str]
+    vantage: str = "canary"
+    windows: dict[str, WindowCounts] = {}
+
+
+class CheckResult(msgspec.Struct, frozen=True, kw_only=True):
+    """A check's latest result from one location. ``state`` is ``ok``, ``failing`` or ``unknown``."""
+
+    location: str
+    state: str = "unknown"
+    at: float | None = None
+
+
+class ZoneCell(msgspec.Struct, frozen=True, kw_only=True):
+    """The last minute's probes of one endpoint that one zone served. A :class:`Cell` has the canary's zone instead."""
+
+    zone: str
+    endpoint: str
+    good: int = 0
+    bad: int = 0
+    verdict: str = "unobserved"
+
+
+class JourneyRun(msgspec.Struct, frozen=True, kw_only=True):
+    """The steps of one run of a journey."""
+
+    at: float
+    location: str = ""
+    steps: tuple[TimedStep, ...] = ()
+
+
+class Check(msgspec.Struct, frozen=True, kw_only=True):
+    """One check of a service. ``request`` has no query or secrets, and ``locations`` are those that are to run it."""
+
+    id: str
+    request: str = ""
+    certificate_expires_at: float | None = None
+    interval_seconds: float = 0.0
+    timeout_seconds: float = 0.0
+    locations: list[str] | None = None
+    results: list[CheckResult] = []
+    latest_run: JourneyRun | msgspec.UnsetType | None = msgspec.UNSET
+
+
+class Job(msgspec.Struct, frozen=True, kw_only=True):
+    """A service's heartbeat. ``state`` is ``new``, ``waiting``, ``healthy``, ``running``, ``late`` or ``failing``.
+
+    ``started_at`` is of its oldest open run, and ``pages_at`` is null while it fails. ``runs_on_time`` and ``runs``
+    count today and the 29 days before; they are null if no run is recorded.
+    """
+
+    state: str
+    schedule: str
+    grace_seconds: float
+    last_ping_at: float | None = None
+    last_success_at: float | None = None
+    last_run_seconds: float | None = None
+    started_at: float | None = None
+    next_due_at: float
+    pages_at: float | None = None
+    runs_on_time: int | None = None
+    runs: int | None = None
+
+
+class ServiceIncident(msgspec.Struct, frozen=True, kw_only=True):
+    """An open incident of a service. A note, about a certificate or a minority of locations, changes no state."""
+
+    id: str
+    severity: str = "watch"
+    category: str = "availability"
+    summary: str = ""
+    first_failure_at: float = 0.0
+    acknowledged_by: str | None = None
+    muted_by: tuple[str, ...] = ()
+    title: str = ""
+    recovered_at: float | None = None
+    is_note: bool = False
+
+
+class Blip(msgspec.Struct, frozen=True, kw_only=True):
+    """An outage that ended before the service's ``page_after``."""
+
+    id: str
+    title: str = ""
+    first_failure_at: float = 0.0
+    closed_at: float | None = None
+    duration_seconds: float | None = None
+    downtime_seconds: float | None = None
+
+    @property
+    def seconds(self) -> float:
+        """Its length. An older alarm engine sends only the time at which it closed."""
+        if self.duration_seconds is not None:
+            return self.duration_seconds
+        return (self.closed_at or self.first_failure_at) - self.first_failure_at
+
+
+class Service(msgspec.Struct, frozen=True, kw_only=True):
+    """A row of ``GET /v1/services``. Its figures cover 30 days.
+
+    * ``recovered_at``: since when an ``ok`` service has worked again while its incident stays open.
+    * ``is_unprobed``: an open incident keeps it failing or degraded while its checks have no recent result.
+    * ``incidents``: the open ones, beginning with those in which it fails.
+    * ``source``: of ``good`` and ``bad``. Without ``canaries`` it is ``counters``: the servers', else the customers'.
+    * ``has_uptime``: false for the store, ``dynamodb:`` services and jobs. ``uptime`` is null until it is watched.
+    * ``uptime_verdict``: ``met``, ``missed`` or ``not_enough_watched``.
+    * ``downtime_allowed_seconds``, ``downtime_budget_remaining``: the error budget, and the fraction that is left.
+    * ``planned_seconds``, ``planned_downtime_seconds``: the length of excluded work, and the downtime it took out.
+    * ``uptime_estimated``: a part of the time has no record of outages.
+    * ``availability``: the share of probes or requests that succeeded.
+    * ``watched_since``: the hour of the first probe, until that is 30 days ago.
+    * ``budget_failures``: the failed probes that the objective allows; null without planned probes.
+    * ``full_budget_remaining``: the fraction of them that is left, or else the same as ``budget_remaining``, which
+      divides by the failures allowed among the attempts made so far.
+    * ``burn_rate``: of the last hour. ``budget_gone_at`` and ``full_budget_gone_at`` estimate when it spends each
+      budget; null if it never does or the budget is spent.
+    * ``counters``: the counted requests of a service that has checks too.
+    * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
+    * ``page_after_reason``: ``configured``, ``objective`` or ``recent_short_outage``; null without checks.
+    * ``job_only``: it has nothing but a heartbeat.
+    """
+
+    name: str
+    title: str = ""
+    runbook: str | None = None
+    owner: str | None = None
+    team: str | None = None
+    needs: list[str] = []
+    kind: str = "service"
+    state: str = "unknown"
+    since: float | None = None
+    recovered_at: float | None = None
+    is_unprobed: bool = False
+    incidents: list[ServiceIncident] = []
+    source: str | None = None
+    objective: float | None = None
+    has_uptime: bool = False
+    uptime: float | None = None
+    uptime_verdict: str | None = None
+    downtime_seconds: float | None = None
+    downtime_allowed_seconds: float | None = None
+    downtime_budget_remaining: float | None = None
+    watched_seconds: float = 0.0
+    planned_seconds: float = 0.0
+    planned_downtime_seconds: float = 0.0
+    uptime_estimated: bool = False
+    good: int = 0
+    bad: int = 0
+    availability: float | None = None
+    watched_since: float | None = None
+    budget_remaining: float | None = None
+    burn_rate: float | None = None
+    budget_gone_at: float | None = None
+    budget_failures: float | None = None
+    full_budget_remaining: float | None = None
+    full_budget_gone_at: float | None = None
+    slow_ms: float | None = None
+    counters: WindowCounts | None = None
+    pending_seconds: float | None = None
+    page_after_seconds: float | None = None
+    page_after_reason: str | None = None
+    job: Job | None = None
+    job_only: bool = False
+
+    @property
+    def label(self) -> str:
+        """The name that people read."""
+        return self.title or self.name
+
+    @property
+    def runbook_url(self) -> str | None:
+        """The runbook, if it is a web address and so safe to link to."""
+        return self.runbook if self.runbook and self.runbook.lower().startswith(("http://", "https://")) else None
+
+    @property
+    def figure(self) -> float | None:
+        """The figure that the objective applies to: the uptime, or for a database the share of good requests."""
+        return self.uptime if self.has_uptime else self.availability
+
+    @property
+    def is_below_objective(self) -> bool:
+        """True if its figure is known and lower than the objective."""
+        return self.figure is not None and self.figure < (self.objective or 0.0)
+
+    @property
+    def budget_left(self) -> float | None:
+        """The fraction of the error budget to show. An older alarm engine sends only ``budget_remaining``."""
+        if self.has_uptime:
+            return self.downtime_budget_remaining
+        return self.budget_remaining if self.full_budget_remaining is None else self.full_budget_remaining
+
+    @property
+    def budget_ends_at(self) -> float | None:
+        """The time at which a budget in requests is spent at the current rate, if ever."""
+        if self.has_uptime:
+            return None
+        return self.budget_gone_at if self.full_budget_remaining is None else self.full_budget_gone_at
+
+
+class ServiceDetail(Service, frozen=True, kw_only=True):
+    """A ``Service`` with its windows ``5m 1h 1d 30d`` and its parts. The store has ``zones`` instead of ``checks``.
+
+    ``parts_omitted`` counts those beyond the request's ``limit``. ``blips`` has the newest 20 of the last 30 days.
+    """
+
+    at: float = 0.0
+    windows: dict[str, WindowCounts] = {}
+    matrix: list[Cell] = []
+    parts: list[ServiceComponent] = []
+    parts_omitted: int = 0
+    zones: list[ZoneCell] = []
+    checks: list[Check] = []
+    time_zone: str = "UTC"
+    blips: list[Blip] = []
+    blips_total: int = 0
+
+
+class Services(msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/services``. ``counts`` covers all services, ``total`` those that match the query."""
+
+    at: float
+    region: str = ""
+    time_zone: str = "UTC"
+    teams: dict[str, str] = {}
+    team_services: list[str] = []
+    counts: dict[str, int] = {}
+    total: int = 0
+    services: list[Service] = []
+    incidents: list[Incident] = []
+    incidents_open: int = 0
+    monitoring: Monitoring = Monitoring()

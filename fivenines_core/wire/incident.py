@@ -1,0 +1,307 @@
+"""The fields of an incident, as the alarm engine stores them and as its API and webhooks send them (pure)."""
+
+from dataclasses import dataclass, field
+from typing import Literal
+
+from fivenines_core.wire.flapping import Returns
+from fivenines_core.wire.steps import TimedStep
+
+Severity = Literal["watch", "ticket", "page"]
+Span = tuple[float, float]
+Side = Literal["client", "server", "both"]
+EventName = Literal[
+    "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted",
+    "published", "retracted",
+]  # fmt: skip
+Category = Literal["availability", "latency", "durability", "monitoring", "fire_drill"]
+Finding = Literal[
+    "unknown",
+    "outage",
+    "gray_failure",
+    "never_arrived",
+    "correctness",
+    "masked_by_retries",
+    "not_covered",
+    "monitoring_blind",
+    "canaries_in_trouble",
+    "durability",
+    "slow",
+]
+"""The kind of failure, from canary, customer and server data together (``docs/reference/scope.md``).
+
+``unknown`` means that the servers have not reported yet.
+"""
+
+LEARNED_LATE = "learned_late"
+"""The reason for closing an outage that was over before its results arrived."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IncidentEvidence:
+    """The observed failures, and how improbable they would be if the objective were met.
+
+    ``share`` is the failure ratio, and ``share_low`` to ``share_high`` its 95 % Jeffreys interval. ``log_evidence`` is
+    the score of the statistical test, and ``log_threshold`` the score needed for an alarm. ``budget_burned`` is the
+    fraction of the 30-day error budget spent since the failures began. ``would_happen_once_in_years`` assumes a system
+    that just meets its objective.
+    """
+
+    failures: int = 0
+    attempts: int = 0
+    share: float = 0.0
+    share_low: float = 0.0
+    share_high: float = 0.0
+    log_evidence: float = 0.0
+    log_threshold: float = 0.0
+    hosts: tuple[str, ...] = ()
+    budget_burned: float = 0.0
+    would_happen_once_in_years: float = 0.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IncidentObservers:
+    """The canary hosts that saw failures (``bad``), saw only successes (``good``) or are untrusted (``recused``)."""
+
+    bad: tuple[str, ...] = ()
+    good: tuple[str, ...] = ()
+    recused: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServerAssessment:
+    """The status of the servers in scope by their own metrics: ``ok``, ``bad``, ``silent`` or ``unknown``."""
+
+    verdict: Literal["ok", "bad", "silent", "unknown"] = "unknown"
+    detail: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailureExample:
+    """One failed attempt, with enough detail to find it in a log.
+
+    For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response. ``body`` is the
+    start of its body and ``headers`` holds a few of its headers, both without secrets. ``redirected_to`` is the URL
+    that failed if redirects led there, and ``steps`` are those of a journey.
+    """
+
+    at: float
+    host: str
+    reason: str
+    endpoint: str
+    operation: str
+    request_id: str | None = None
+    address: str | None = None
+    status: int | None = None
+    detail: str | None = None
+    asked: str | None = None
+    body: str | None = None
+    headers: dict[str, str] | None = None
+    redirected_to: str | None = None
+    steps: tuple[TimedStep, ...] | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BlastRadius:
+    """The extent of a failure; ``partitions`` is a count, ``share_of_region`` the fraction of all attempts in scope.
+
+    ``share_of_operations`` is that fraction among the failing operations alone: of all writes, if only writes fail.
+    """
+
+    endpoints: tuple[str, ...] = ()
+    operations: tuple[str, ...] = ()
+    tables: tuple[str, ...] = ()
+    partitions: int = 0
+    share_of_region: float = 0.0
+    share_of_operations: float = 0.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecoveryEvidence:
+    """The evidence that an incident is over: the successful attempts in its scope since the last failure.
+
+    ``share_at_most`` is the one-sided 95 % upper bound on the failure ratio after that many successes (``1 - 0.05 ** (1
+    / n)``; Hanley & Lippman-Hand, JAMA 1983), or 1.0 if there were no attempts.
+    """
+
+    last_failure_at: float
+    quiet_seconds: float
+    successes: int
+    hosts: tuple[str, ...] = ()
+    share_at_most: float = 1.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TimelineEntry:
+    """One change to an incident; ``by`` and ``note`` are set if a person made it.
+
+    Only the note of a ``published`` entry is meant for customers. ``services`` are those that an acknowledgement
+    covered, if it left out others that fired.
+    """
+
+    at: float
+    event: EventName
+    severity: Severity
+    reason: str
+    by: str | None = None
+    note: str | None = None
+    services: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AffectedService:
+    """One service's part in an incident about checks. Silences and routes apply to each part separately.
+
+    ``scope`` is the scope that the incident would have with this service alone, and ``summary`` says how it fails.
+    ``state`` is ``pending`` while the service has not been down for its own ``page_after``. ``was_due`` is false
+    until then, and the service's own destinations are not notified. ``since`` and ``until`` bound its own failure,
+    and ``budget_burned`` is the fraction of its own 30-day error budget that the failure has cost.
+
+    ``reason`` is its most frequent failure reason, with the HTTP ``status`` if there was one. ``address`` is the
+    ``IP:port`` of its failures if they all have the same, and ``locations`` saw them. ``healthy_checks`` and
+    ``healthy_addresses`` have succeeded since it began to fail, and ``healthy_locations`` have seen only successes.
+    ``earlier`` holds the start and end of its previous failures while other services kept the incident open.
+    ``down_since`` is when all probes of a check began to fail: 0 if only some fail, and None in older records.
+    ``returns`` is set if this failure came back under the flapping rule, and ``end_reason`` once it has ended.
+    ``failures`` and ``attempts`` count its own probes. Triage adds ``acknowledged_by``.
+    ``recovered_at`` is set while it works again, but stays ``failing`` to absorb flapping. ``downtime_seconds`` is that
+    of the current episode, planned work included; it is None for a location's ticket, and in older records.
+    """
+
+    service: str
+    state: Literal["pending", "failing", "recovered"]
+    scope: dict[str, str]
+    checks: tuple[str, ...] = ()
+    summary: str = ""
+    was_due: bool = True
+    note: str = ""
+    since: float | None = None
+    until: float | None = None
+    budget_burned: float | None = None
+    reason: str = ""
+    status: int | None = None
+    address: str | None = None
+    locations: tuple[str, ...] = ()
+    healthy_checks: tuple[str, ...] = ()
+    healthy_addresses: tuple[str, ...] = ()
+    healthy_locations: tuple[str, ...] = ()
+    earlier: tuple[Span, ...] = ()
+    down_since: float | None = None
+    returns: Returns | None = None
+    end_reason: str = ""
+    failures: int = 0
+    attempts: int = 0
+    recovered_at: float | None = None
+    downtime_seconds: float | None = None
+    acknowledged_by: str | None = None
+
+    @property
+    def has_recovered(self) -> bool:
+        """True if good results have ended it, rather than an operator or its removal."""
+        return self.state == "recovered" and self.end_reason in ("", "recovered", "blip", LEARNED_LATE)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Episode:
+    """An earlier open period of an incident that was reopened because its scope failed again soon after closing.
+
+    ``affected`` holds the services' parts at its end, and ``budget_burned`` what it cost.
+    """
+
+    opened_at: float
+    first_failure_at: float
+    paged_at: float | None
+    closed_at: float
+    closed_reason: str
+    ended_at: float | None = None
+    affected: tuple[AffectedService, ...] = ()
+    budget_burned: float | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JobRuns:
+    """A failing job's schedule and pings as of its latest failure, whose reason and output are in the example.
+
+    ``since`` is when the missing ping was due, the unfinished run started, or the failure was reported. ``note`` says
+    why an unfinished run may not hang after all.
+    """
+
+    schedule: str
+    since: float
+    last_ping_at: float | None = None
+    last_success_at: float | None = None
+    exit_status: int | None = None
+    note: str | None = None
+    returns: Returns | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IncidentRecord:
+    """One problem with one scope, from its opening to its close.
+
+    Times are UTC epoch seconds on the collector's clock, except ``first_failure_at``, which is when the failed request
+    was meant to be sent. In a reopened incident, times and statistics describe the current episode.
+
+    * ``category``: ``latency`` means slow responses, ``durability`` that stored data is at risk but nobody is affected
+      yet, and ``fire_drill`` a test.
+    * ``fates``: the failed requests, counted by what the routers reported about them.
+    * ``connection``: set if only ``fresh`` or only ``pooled`` connections fail.
+    * ``side``: whether the clients, the servers or both see the failure.
+    * ``witnesses``: the canary hosts that do and do not see it.
+    * ``muted_by``: the silences, maintenance windows and other incidents that suppress its notifications.
+    * ``children``: the incidents that were merged ("folded") into this one.
+    * ``folded_into``: the incident that this one was merged into.
+    * ``earlier``: the previous episodes, oldest first.
+    * ``cause``: the one of several failing services that all the others need.
+    * ``slow_ms``: the latency limit that slow responses exceed.
+    * ``job``: set if the incident is about a job's heartbeat.
+    * ``related``: the services of other incidents that were already failing, and may have the same cause.
+    """
+
+    id: str
+    state: Literal["open", "closed"] = "open"
+    severity: Severity
+    scope: dict[str, str]
+    category: Category = "availability"
+    finding: Finding = "unknown"
+    fates: dict[str, int] = field(default_factory=dict)
+    connection: str | None = None
+    operations: tuple[str, ...]
+    side: Side
+    opened_at: float
+    first_failure_at: float
+    paged_at: float | None = None
+    closed_at: float | None = None
+    closed_reason: str | None = None
+    reason: str
+    summary: str
+    evidence: IncidentEvidence = IncidentEvidence()
+    witnesses: IncidentObservers = IncidentObservers()
+    servers: ServerAssessment = ServerAssessment()
+    reasons: dict[str, int] = field(default_factory=dict)
+    examples: tuple[FailureExample, ...] = ()
+    blast_radius: BlastRadius = BlastRadius()
+    acknowledged_at: float | None = None
+    acknowledged_by: str | None = None
+    muted_by: tuple[str, ...] = ()
+    children: tuple[str, ...] = ()
+    folded_into: str | None = None
+    recovery: RecoveryEvidence | None = None
+    earlier: tuple[Episode, ...] = ()
+    timeline: tuple[TimelineEntry, ...] = ()
+    services: tuple[str, ...] = ()
+    checks: tuple[str, ...] = ()
+    affected: tuple[AffectedService, ...] = ()
+    cause: str | None = None
+    slow_ms: float | None = None
+    job: JobRuns | None = None
+    related: tuple[str, ...] = ()
+
+    @property
+    def main_reason(self) -> str:
+        """The most frequent failure reason, or "" if none was counted."""
+        return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
+
+    @property
+    def is_blip(self) -> bool:
+        """True for the record of an outage that ended before it would have paged."""
+        return self.closed_reason == "blip"
