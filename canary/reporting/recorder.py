@@ -25,9 +25,10 @@ from canary.schedule.plan import Cell, Host
 from canary.schedule.schedule import Missed
 from canary.self_check.selfcheck import CHECK_SECONDS, LagTicker, SelfCheckRunner
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT, CERTIFICATE_REPEAT_SECONDS, fitting
 from fivenines_core.wire.latency_limit import latency_bounds
-from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, Outcome, Vantage
 from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, NO_NETWORK, OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
@@ -136,7 +137,7 @@ class Recorder:
         """Return why a failure may be this host's own fault. A store's refusals of our key are evaluated elsewhere."""
         verdict, trace, stalls = result.verdict, result.trace, self._lag_ticker.stalls(result.trace.ended)
         is_timeout = trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
-        if result.cell.operation is not OperationClass.CHECK:
+        if not is_check(result.cell.operation):
             if verdict.outcome.is_bad and stalls.explains_failure(result.intended, trace.ended, is_timeout=is_timeout):
                 return HOST_LAG
             return verdict.reason if verdict.reason in HOST_FAULTS else None
@@ -169,7 +170,7 @@ class Recorder:
 
     def _admit_warning(self, result: ProbeResult, warning: Verdict) -> bool:
         """Return False if a check has reported the same warning recently."""
-        if result.cell.operation is not OperationClass.CHECK:
+        if not is_check(result.cell.operation):
             return True
         key = (result.cell, result.level, warning)
         if result.intended - self._warned_at.get(key, -math.inf) < WARNING_REPEAT_SECONDS:
@@ -181,7 +182,7 @@ class Recorder:
 
     def _request_self_check(self, result: ProbeResult) -> None:
         """Trigger a self-check if a table was unreachable or timed out, which may be this host's own fault."""
-        if result.verdict.outcome in _NO_RESPONSE and result.cell.operation is not OperationClass.CHECK:
+        if result.verdict.outcome in _NO_RESPONSE and not is_check(result.cell.operation):
             self._selfcheck.request_check()
 
     def path(self, result: ProbeResult) -> RequestPath:
@@ -190,7 +191,7 @@ class Recorder:
         For a request that touches several partitions, the storage node and partition are kept only if it failed.
         """
         trace = result.trace
-        if result.cell.operation is OperationClass.CHECK:
+        if is_check(result.cell.operation):
             return self._paths.path_of_check(result.cell.endpoint, trace.address, trace.headers, result.at)
         several = not result.one_partition
         path = self._paths.path(trace.address, trace.headers, None if several else result.partition)

@@ -30,9 +30,9 @@ from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Host, cells
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.io.restarts import keep_running
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import OperationClass
 from fivenines_core.wire.series import Health
 
 
@@ -135,10 +135,10 @@ class CanaryHost:
 
     def on_confirmation_request(self, request: ConfirmationRequest) -> None:
         """Handle a collector's report that a probe has failed: repeat it, if it failed in another zone."""
-        is_check = request.operation is OperationClass.CHECK
-        if not is_check and self.on_table_failure:
+        is_for_check = is_check(request.operation)
+        if not is_for_check and self.on_table_failure:
             self.on_table_failure(request, self.confirmer)
-        elif (confirmation := self.confirmer.accept(request, (), monotonic())) and is_check:
+        elif (confirmation := self.confirmer.accept(request, (), monotonic())) and is_for_check:
             self._checks.confirm(request.endpoint, confirmation.address)
 
     def close(self) -> None:

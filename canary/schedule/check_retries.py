@@ -21,7 +21,7 @@ from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, Re
 from canary.schedule.retry_state import RetryState
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import possible_waits
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.own_faults import HOST_LAG, LATE, STILL_RUNNING
 
 PACED_PROBES_PER_SECOND = 50.0
@@ -99,7 +99,7 @@ class CheckRetries:
     def __init__(self, config: CanaryConfig) -> None:
         self._config = config
         self._checks = {check.name: check for check in config.checks}
-        self._cells = {cell.endpoint: cell for cell in cells(config) if cell.operation is OperationClass.CHECK}
+        self._cells = {cell.endpoint: cell for cell in cells(config) if is_check(cell.operation)}
         self._policies = {check.name: RetryPolicy(retry_settings(check, config)) for check in config.checks}
         self._checks_of_service: dict[str, list[str]] = {}
         for check in config.checks:

@@ -12,8 +12,8 @@ from collections.abc import Iterable
 import msgspec
 
 from canary.schedule.plan import Cell, PartitionKey
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import OperationClass
 
 MINUTE_SECONDS = 60.0
 DUPLICATE_SECONDS = 5.0
@@ -56,7 +56,7 @@ class Confirmer:
         self.counts[skip_reason or "looked"] += 1
         if skip_reason is not None or cell is None:
             return None
-        if cell.operation is not OperationClass.CHECK:
+        if not is_check(cell.operation):
             self._accepted_times.append(at)
         self._probed_at[cell] = at
         key = next((key for key in keys if request.partition is not None and key.partition == request.partition), None)
@@ -71,6 +71,6 @@ class Confirmer:
             return "unknown_cell"
         if at - self._probed_at.get(cell, float("-inf")) < DUPLICATE_SECONDS:
             return "twice"
-        if cell.operation is OperationClass.CHECK and self._per_minute:
+        if is_check(cell.operation) and self._per_minute:
             return None
         return "budget" if len(self._accepted_times) >= self._per_minute else None

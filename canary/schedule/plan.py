@@ -24,6 +24,7 @@ from enum import StrEnum
 import msgspec
 
 from canary.config import CanaryConfig
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.observation import Connection, OperationClass
 
 
@@ -112,7 +113,7 @@ def groups(config: CanaryConfig) -> tuple[CadenceGroup, ...]:
     checks = {check.name: check for check in config.checks}
     by_cadence: dict[float, list[Cell]] = {}
     for cell in cells(config):
-        if cell.operation is OperationClass.CHECK:
+        if is_check(cell.operation):
             check = checks[cell.endpoint]
             cadence = (check.cadence_seconds or config.cadence_seconds) / check.address_count
         else:
@@ -128,7 +129,7 @@ def quick_cells(config: CanaryConfig) -> int:
     Startup is complete only once all of these have had a response.
     """
     return sum(
-        cell.operation is not OperationClass.CHECK and config.cadence_of(cell.operation) <= config.cadence_seconds
+        not is_check(cell.operation) and config.cadence_of(cell.operation) <= config.cadence_seconds
         for cell in cells(config)
     )
 
@@ -149,7 +150,7 @@ def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
 
 def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, ...]:
     """Return the phases of a group's cells on a host. A joined host has no slots, and treats tables like checks."""
-    slotted = [cell for cell in group.cells if cell.operation is not OperationClass.CHECK and not host.is_joined]
+    slotted = [cell for cell in group.cells if not is_check(cell.operation) and not host.is_joined]
     spread = dict(zip(slotted, phases(len(slotted), host_count, host.rank), strict=True))
     return tuple(
         spread[cell] if cell in spread else _hashed_phase(cell, host, group.cadence_seconds) for cell in group.cells

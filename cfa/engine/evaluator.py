@@ -30,7 +30,7 @@ from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, Rec
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.statistics.current_cells import current_cells
-from fivenines_core.model.subject import is_check, trusted_readings
+from fivenines_core.model.subject import is_check, part_of, trusted_readings
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.observation import Vantage
@@ -87,7 +87,7 @@ class Evaluator(EvaluatorState):
             for series in (reading.series for reading in entry.readings):
                 self.probed_tables.add(series.table)
                 if series.endpoint in self.config.endpoint_via:  # its servers name the table without the service
-                    self.probed_tables.add(series.table.rpartition("/")[2])
+                    self.probed_tables.add(part_of(series.table))
         elif entry.readings:
             self.require_counters()
 

@@ -42,7 +42,7 @@ def _successions(state: State, renames: Renames) -> Renames:
     """Return the renames whose former name the detectors know, and whose current name they do not."""
     tables = state["counters"]["fleet"]["tables"] if "counters" in state else ()
     known = {*state["checks"].get("monitors", ()), *state["jobs"].get("jobs", ())}
-    known |= {service_of(table, "") for table in tables}
+    known |= {service_of(table) for table in tables}
     known |= {values[0] for kind, values in state["cube"]["nodes"] if kind == "service"} - set(renames.current.values())
     predecessors = {current: former for former, current in renames.current.items() if former in known}
     return Renames({former: current for current, former in predecessors.items() if current not in known})
@@ -81,7 +81,7 @@ def _rename_scopes(nodes: list[list[Any]], renames: Renames) -> dict[int, int]:
     positions = {(kind, *values): index for index, (kind, values) in enumerate(nodes)}
     duplicates = {}
     for index, (kind, values) in enumerate(nodes):
-        if (at := _NAME_POSITIONS.get(kind)) is None or (kind in ("table", "partition") and "/" not in values[at]):
+        if (at := _NAME_POSITIONS.get(kind)) is None or (kind in ("table", "partition") and not service_of(values[at])):
             continue
         renamed = [*values[:at], renames.name(values[at]), *values[at + 1 :]]
         if (successor := positions.setdefault((kind, *renamed), index)) == index:

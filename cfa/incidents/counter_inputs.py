@@ -45,7 +45,7 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
         or, if the cause names none, have a failure ratio that is not much larger.
         """
         table = incident.scope.get("table", "")
-        matching_names = {None, table, service_of(table, ""), incident.scope.get("service")}
+        matching_names = {None, table, service_of(table), incident.scope.get("service")}
         return (
             incident.first_failure_at >= self.began_at - MAX_LEAD_SECONDS
             and set(incident.operations) <= set(self.operations)

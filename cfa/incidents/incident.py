@@ -12,6 +12,7 @@ from typing import Any, Self
 import msgspec
 
 from cfa.incidents.alert_status import AlertStatus
+from fivenines_core.model.subject import are_only_checks
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, Severity, TimelineEntry
 from fivenines_core.wire.troubles import TroubleKind
@@ -103,7 +104,7 @@ class Incident(IncidentRecord):
     @property
     def is_about_services(self) -> bool:
         """True if only the user's own services fail, in which case the summary starts with the service headline."""
-        return "service" in self.scope or self.blast_radius.operations == ("check",)
+        return "service" in self.scope or are_only_checks(self.blast_radius.operations)
 
     @property
     def is_about_delivery(self) -> bool:

@@ -149,7 +149,7 @@ def expand_scope(
     them. A failure seen only by one zone's canaries also lies in that zone.
     """
     owner = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
-    service = owner or service_of(scope.get("table", ""), "")
+    service = owner or service_of(scope.get("table", ""))
     full_scope = with_table_alias({"region": region, **({"service": service} if service else {}), **scope})
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:

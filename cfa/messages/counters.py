@@ -6,7 +6,7 @@ from cfa.messages.store import STORE, operations_text, services_in
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import part_of
 
 PAUSE_SECONDS = 60.0
 """An incident's start may be rounded down by this much. Slowness that began even later has come back."""
@@ -81,7 +81,7 @@ def _counts(situation: Situation) -> str:
 
 def _short_name(table: str) -> str:
     """Return a route or table without its service: ``/checkout`` for ``shop//checkout``."""
-    return table.partition("/")[2] if service_of(table, "") else table
+    return part_of(table)
 
 
 def _where(situation: Situation) -> str:

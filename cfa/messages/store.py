@@ -75,7 +75,7 @@ def services_in(incident: Incident) -> tuple[str, ...]:
     if "service" in incident.scope:
         return (incident.scope["service"],)
     tables = incident.blast_radius.tables or (incident.scope.get("table", ""),)
-    return tuple(sorted({service_of(table, "") or STORE for table in tables}))
+    return tuple(sorted({service_of(table) or STORE for table in tables}))
 
 
 def operations_text(incident: Incident) -> str:

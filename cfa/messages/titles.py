@@ -14,6 +14,7 @@ from cfa.messages.message import Fact
 from cfa.messages.store import describe_store
 from cfa.messages.troubles import describe_trouble
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import are_only_checks
 
 NO_INVENTORY = Inventory()
 
@@ -33,7 +34,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.job, describe_job),
     (lambda incident: incident.affected, describe_checks),
     (lambda incident: incident.evidence.failures and not incident.reasons, describe_counters),
-    (lambda incident: incident.blast_radius.operations == ("check",), describe_checks),
+    (lambda incident: are_only_checks(incident.blast_radius.operations), describe_checks),
 )
 """Each kind's test and describer. The first match wins, and anything else is about probes of a store."""
 

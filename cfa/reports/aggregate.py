@@ -19,10 +19,10 @@ from numpy.typing import NDArray
 
 from cfa.reports.interval_counts import Mask, ScopeCounts
 from cfa.reports.model import source_name
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 ScopeKey = tuple[str, str, str, str]
@@ -210,7 +210,7 @@ def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
     if key.zone:
         yield "zone", key.zone
     if key.endpoint is not None:
-        yield "check" if key.operation is OperationClass.CHECK else "endpoint", key.endpoint
+        yield "check" if is_check(key.operation) else "endpoint", key.endpoint
 
 
 NameKey = tuple[str, str, str]
@@ -219,7 +219,7 @@ NameKey = tuple[str, str, str]
 
 def _names_by_kind(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
     """Return, for each scope kind, the name under which each key is counted, or None if it is of another kind."""
-    tables_and_services = [(key.table, service_of(key.table or "", key.operation)) for key in keys]
+    tables_and_services = [(key.table, service_of_key(key)) for key in keys]
     return {
         "service": [service for _, service in tables_and_services],
         "part": [table if service else None for table, service in tables_and_services],

@@ -10,7 +10,7 @@ import numpy as np
 from cfa.config.slow import SlowObjective
 from cfa.reports.model import LatencyLine
 from cfa.reports.sla import request_availability, verdict
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.totals import Ints, TotalKey
 
@@ -20,7 +20,7 @@ def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowOb
     for scope, slow_objective in sorted(objectives.items()):
         by_source: dict[tuple[str, str], Ints] = {}
         for key, buckets in sums.items():
-            if scope in (key.table, service_of(key.table or "", key.operation)):
+            if scope in (key.table, service_of_key(key)):
                 source = key.vantage.value, key.level.value
                 by_source[source] = by_source.get(source, np.int64(0)) + buckets
         for (vantage, level), buckets in sorted(by_source.items()) or [(("canary", "attempt"), np.zeros(1, np.int64))]:

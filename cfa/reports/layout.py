@@ -26,6 +26,7 @@ from cfa.reports.model import (
 )
 from cfa.reports.summary import worst_first
 from fivenines_core.model.formatting import join_names
+from fivenines_core.model.subject import service_of
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.AvailabilityFigure.source`, in display order."""
@@ -338,7 +339,7 @@ def _section_title(figure: AvailabilityFigure) -> str:
     if figure.scope_kind == "zone":
         return "Zones of the servers" if figure.vantage == "server" else "Locations"
     if figure.scope_kind == "table" and figure.of_service:
-        return "Parts of services" if "/" in figure.scope else ""
+        return "Parts of services" if service_of(figure.scope) else ""
     titles = {"table": "Tables", "endpoint": "Checks" if figure.of_service else "Endpoints", "side": "Reads and writes"}
     return titles.get(figure.scope_kind, "")
 

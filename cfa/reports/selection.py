@@ -10,7 +10,7 @@ from cfa.reports.incidents import ReportedIncident
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.ledgers import LedgerSource
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import owner_of, service_of
+from fivenines_core.model.subject import owner_of, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.totals import Totals, merge_totals
@@ -27,7 +27,7 @@ class SelectedLedger:
 
     def select(self, totals: Totals) -> Totals:
         """Return the services' rows, without the keys of any other."""
-        owners = (service_of(key.table or "", key.operation) or self._store for key in totals.keys)
+        owners = (service_of_key(key) or self._store for key in totals.keys)
         own = totals.take(np.array([owner in self._services for owner in owners], dtype=np.bool_)[totals.key])
         numbers, key = np.unique(own.key, return_inverse=True)
         return replace(own, keys=tuple(totals.keys[number] for number in numbers), key=key)

@@ -21,7 +21,7 @@ from cfa.reports.trend_model import DEFAULT_WEEKS
 from cfa.services.budget import full_budget_remaining
 from cfa.services.counting import bad_outcomes, is_counted
 from cfa.statistics.objective import budget_remaining
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
@@ -70,7 +70,7 @@ class TimeBins:
         for number, key in enumerate(totals.keys):
             if not is_counted(key):
                 continue
-            service = service_of(key.table or "", key.operation)
+            service = service_of_key(key)
             names = {"region": "" if is_region else None, "service": service}
             if key.table and key.table != service:
                 names["part" if service else "table"] = key.table

@@ -12,7 +12,7 @@ from cfa.reports.model import source_name, source_rank
 from cfa.reports.period import Period
 from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import BUDGET_SECONDS
-from fivenines_core.model.subject import is_check, service_of
+from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
@@ -77,7 +77,7 @@ class TrendCounts:
     def _row_of(self, key: TotalKey) -> int:
         if not is_counted(key) or (key.table is None and is_check(key.operation)):
             return -1
-        subject = service_of(key.table or "", key.operation), source_name(key.vantage.value, key.level.value)
+        subject = service_of_key(key), source_name(key.vantage.value, key.level.value)
         return self._rows.setdefault(subject, len(self._rows))
 
     def _add_failures(self, rows: Ints, starts: Ints, bad: Ints) -> None:

@@ -15,7 +15,7 @@ from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
-from fivenines_core.model.subject import is_check, service_of
+from fivenines_core.model.subject import are_only_checks, is_check, service_of
 
 
 class ServiceCatalogue:
@@ -58,7 +58,7 @@ class ServiceCatalogue:
         if len(self.of_cell) < len(cells):
             known = self._of_endpoint
             self.of_cell = {index: known[cell[1]] for index, cell in enumerate(cells) if cell[1] in known}
-        self.of_subject += [self.number(service_of(table, "")) for table in counted_tables[len(self.of_subject) :]]
+        self.of_subject += [self.number(service_of(table)) for table in counted_tables[len(self.of_subject) :]]
 
     def number(self, service: str | None) -> int:
         """Return a service's number, assigning one if it is new. None selects the catch-all service, ``store``."""
@@ -92,6 +92,6 @@ class ServiceCatalogue:
         operations = incident.blast_radius.operations
         services = set()
         for table in incident.blast_radius.tables or (incident.scope.get("table", ""),):
-            is_checked = operations == ("check",) or ("check" in operations and table in self.numbers)
+            is_checked = are_only_checks(operations) or (any(map(is_check, operations)) and table in self.numbers)
             services.add(service_of(table, "check" if is_checked else "") or self.store)
         return sorted(services)

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from cfa.services.counting import good_and_bad
 from cfa.statistics.spans import Span, Stretch, clip, insert, intersect, length, subtract
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import is_check, service_of
+from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.service_points import SOURCES
@@ -148,7 +148,7 @@ class LedgerShares:
         return service, TABLE_PROBES if key.vantage is Vantage.CANARY else SOURCES.index(source)
 
     def _service_of(self, key: TotalKey) -> str:
-        return self._inventory.renames.name(service_of(key.table or "", key.operation) or "")
+        return self._inventory.renames.name(service_of_key(key) or "")
 
     def _step(self, service: str, check: str | None = None) -> int:
         """Return the time in which each location has a result of a check, or of any: a whole number of intervals."""

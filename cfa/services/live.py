@@ -98,7 +98,7 @@ class LiveUptime:
         checked = {name for name, each in inventory.services.items() if each.checks} | {
             *evaluator.checks.recorder.watched.services
         }
-        has_counters = bool({service_of(table, "") for table in evaluator.counted_tables} - checked - {None})
+        has_counters = bool({service_of(table) for table in evaluator.counted_tables} - checked - {None})
         read_for = (self._exclusions, has_counters)
         if read_for == self._read_for and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
             return

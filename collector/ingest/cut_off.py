@@ -18,8 +18,9 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from collector.ingest.responses import MIN_CUT_SECONDS, START_MARGIN_SECONDS, got_response, response_seconds
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
+from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import CutOff, Reading, Series
 
 WAIT_SECONDS = 600.0
@@ -142,7 +143,7 @@ class CutOffDetector:
         if blackouts is None:
             blackouts = self._blackouts[batch.host] = deque([_Blackout(-math.inf)], BLACKOUTS_MAX)
         for reading in batch.readings:
-            if reading.failures and reading.series.operation is OperationClass.CHECK:
+            if reading.failures and is_check(reading.series.operation):
                 _record_failures(blackouts, reading)
         for second in sorted({second for reading in batch.readings for second in response_seconds(reading)}):
             _record_response(blackouts, second)

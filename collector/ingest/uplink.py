@@ -22,8 +22,9 @@ import msgspec
 
 from collector.ingest.cut_off import CutOffDetector
 from collector.ingest.responses import MIN_CUT_SECONDS, START_MARGIN_SECONDS, got_response, response_seconds
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import Level, Observation, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Unobserved
 
 NO_UPLINK = "no_uplink"
@@ -165,13 +166,13 @@ class UplinkFilter:
             self.centre.record_return(since, at, self._reporting(since + MIN_CUT_SECONDS, at))
         host.contact.record_batch(batch, at)
         for reading in batch.readings:
-            if reading.series.operation is OperationClass.CHECK and reading.series.endpoint not in host.checks:
+            if is_check(reading.series.operation) and reading.series.endpoint not in host.checks:
                 host.checks[reading.series.endpoint] = _CheckHistory()
                 self._history_count += 1
         batch = self._replace_failures(batch, at) if host.contact.silences or self.centre.latest else batch
         self.centre.record_batch(batch, at)
         for reading in batch.readings:
-            if reading.series.operation is OperationClass.CHECK:
+            if is_check(reading.series.operation):
                 host.checks[reading.series.endpoint].record(reading)
         return batch
 
@@ -205,7 +206,7 @@ class UplinkFilter:
         return msgspec.structs.replace(batch, readings=tuple(readings), unobserved=(*batch.unobserved, *unobserved))
 
     def _is_uplink_failure(self, name: str, failure: Observation, now: float) -> bool:
-        if failure.operation is not OperationClass.CHECK or got_response(failure):
+        if not is_check(failure.operation) or got_response(failure):
             return False
         host, at, check = self._hosts[name], failure.at, failure.endpoint
         if self.centre.latest and self.centre.latest.covers(name, at):  # a timeout that ended after the proof

@@ -9,7 +9,7 @@ import numpy as np
 
 from collector.ledger.exclusion import Exclusion
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.totals import Totals, merge_totals
 
 
@@ -38,7 +38,7 @@ def under_current_names(parts: Sequence[Totals], renames: Renames) -> Totals:
 
 def _of_services(totals: Totals) -> Totals:
     """Leave out a database table that happens to have a service's former name."""
-    is_service = np.array([bool(service_of(key.table or "", key.operation)) for key in totals.keys], np.bool_)
+    is_service = np.array([bool(service_of_key(key)) for key in totals.keys], np.bool_)
     return totals.take(is_service[totals.key])
 
 

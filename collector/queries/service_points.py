@@ -15,7 +15,7 @@ import numpy as np
 from collector.ledger.columns import sum_tables
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.location_counts import GOOD_AND_BAD, WIDTH, location_counts, service_and_location
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import ALL_SERVICES, SOURCES, STORE, Point
@@ -126,7 +126,7 @@ def _compress_sum(chunks: list[Ints]) -> bytes:
 
 def _line_of(kind: str, key: TotalKey) -> tuple[str, str] | None:
     if kind in ("tables", "latency"):
-        return service_of(key.table or "", key.operation) or STORE, ""
+        return service_of_key(key) or STORE, ""
     if kind == "cells":
         return (key.endpoint or "", key.zone or "") if key.vantage is Vantage.CANARY else None
     line = service_and_location(key)

@@ -13,7 +13,7 @@ from cfa.reports.period import Period
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 DIMENSIONS = ("service", "check", "location", "table")
@@ -66,7 +66,7 @@ class CountFrames:
     def _group_of(self, key: TotalKey) -> int:
         if not is_counted(key):
             return -1
-        service = service_of(key.table or "", key.operation) or self._store
+        service = service_of_key(key) or self._store
         names = {"service": service, "check": key.endpoint, "location": key.zone or None, "table": key.table}
         group = (*(names[name] for name in self._by), source_name(key.vantage.value, key.level.value))
         return self._groups.setdefault(group, len(self._groups))

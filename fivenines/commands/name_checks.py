@@ -63,7 +63,7 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
         if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
             continue
         tables = table_names(client, pattern) if key in ("table", "service") else set()
-        names_with_counts = {service for table in tables if (service := service_of(table, ""))}
+        names_with_counts = {service for table in tables if (service := service_of(table))}
         names_with_counts |= tables if key == "table" else set()
         in_incidents = {incident["scope"][key] for incident in client.incidents() if key in incident["scope"]}
         if not _matches_any(pattern, names_with_counts | in_incidents):

@@ -23,6 +23,7 @@ from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
 from dashboards.console.incident_page import REASON_TEXTS
 from fivenines_core.model.formatting import budget_percent, duration, local_time
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api.incidents import Incident
 from fivenines_core.wire.api.monitoring import Mute
 from fivenines_core.wire.api.reading import read
@@ -116,8 +117,8 @@ def render_banner(status: Status, incidents: list[Incident]) -> Text:
 
 def render_matrix(cells: list[Cell]) -> list[Table]:
     """Render the probe results: one table for DynamoDB operations, and one for any checks, such as URLs."""
-    check_cells = [cell for cell in cells if cell.operation == "check"]
-    dynamodb_cells = [cell for cell in cells if cell.operation != "check"]
+    check_cells = [cell for cell in cells if is_check(cell.operation)]
+    dynamodb_cells = [cell for cell in cells if not is_check(cell.operation)]
     return [
         *([_store_table(dynamodb_cells)] if dynamodb_cells or not check_cells else []),
         *([_checks_table(check_cells)] if check_cells else []),
@@ -229,7 +230,7 @@ def _describe_times(incident: Incident) -> str:
         return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
     seconds, cost = incident.duration_seconds, incident.evidence.budget_burned
     lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"
-    is_of_store = "check" not in incident.blast_radius.operations
+    is_of_store = not any(map(is_check, incident.blast_radius.operations))
     return f"{began}, {lasted}" + (f", {budget_percent(cost)} of budget" if cost and is_of_store else "")
 
 

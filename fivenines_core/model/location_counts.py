@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.counts import BUCKETS, OUTCOMES
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.service_points import STORE
@@ -19,7 +19,7 @@ def service_and_location(key: TotalKey) -> tuple[str, str] | None:
     """Return the service and the location of planned probes; None for other counts, and untrusted or excluded ones."""
     if (key.vantage, key.level) != (Vantage.CANARY, Level.ATTEMPT) or key.recused or key.excluded:
         return None
-    return service_of(key.table or "", key.operation) or STORE, key.zone or ""
+    return service_of_key(key) or STORE, key.zone or ""
 
 
 def location_counts(totals: Totals) -> Ints:

@@ -7,7 +7,7 @@ ledger's reader, and where the alarm engine takes in the feed.
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
@@ -23,8 +23,8 @@ class Renames:
 
     def name(self, stored: str) -> str:
         """Return the current form of a service's name, or of a route's, such as ``shop/checkout``."""
-        service, slash, route = stored.partition("/")
-        return self.current[service] + slash + route if service in self.current else stored
+        service = owner_of(stored)
+        return with_owner(stored, self.current[service]) if service in self.current else stored
 
     def table(self, stored: str, operation: str) -> str:
         """Return the current form of a ``table`` dimension. A database table that has a former name is left alone."""
@@ -32,9 +32,9 @@ class Renames:
 
     def all_names(self, name: str) -> list[str]:
         """Return every name under which a service or route may be stored, the current one first."""
-        service, slash, route = self.name(name).partition("/")
+        service = owner_of(self.name(name))
         formers = (former for former, current in self.current.items() if current == service)
-        return [known + slash + route for known in (service, *formers)]
+        return [with_owner(name, known) for known in (service, *formers)]
 
     def series(self, series: Series) -> Series:
         """Return a series under its current name."""

@@ -1,13 +1,17 @@
 """Translate the stored columns of a series into the subject that its counts are about (pure).
 
 Stored series keep the columns of a database: a service is stored as ``table``, a check as ``endpoint``, and an address
-as ``router``.
+as ``router``. No other module takes these names apart, or compares an operation with ``check``.
 """
 
-from typing import NamedTuple
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from fivenines_core.wire.observation import OperationClass
 from fivenines_core.wire.series import Reading, Series
+
+if TYPE_CHECKING:
+    from fivenines_core.wire.totals import TotalKey
 
 
 class Subject(NamedTuple):
@@ -29,6 +33,11 @@ def is_check(operation: str) -> bool:
     return operation == OperationClass.CHECK
 
 
+def are_only_checks(operations: Sequence[str]) -> bool:
+    """Return whether there are operations, and all are those of checks."""
+    return bool(operations) and all(map(is_check, operations))
+
+
 def is_recused(series: Series, *, host_is_recused: bool) -> bool:
     """Return whether a series' counts are set aside. A canary has judged each result of a check by itself."""
     return host_is_recused and not is_check(series.operation)
@@ -39,19 +48,40 @@ def trusted_readings(readings: tuple[Reading, ...], *, host_is_recused: bool) ->
     return tuple(each for each in readings if is_check(each.series.operation)) if host_is_recused else readings
 
 
-def service_of(table: str, operation: str) -> str | None:
+def service_of(table: str, operation: str = "") -> str | None:
     """Return the service that the ``table`` dimension names, or None if it names an ordinary database table.
 
     Counts of other services reuse the ``table`` dimension. The service ``shop`` appears as ``shop`` in its checks, and
-    as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name.
+    as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name. Without ``operation``, only the second
+    form is recognised.
     """
     name, slash, _ = table.partition("/")
     return name if name and (slash or is_check(operation)) else None
 
 
+def service_of_key(key: "TotalKey") -> str | None:
+    """Return the service that a sum of the ledger is about, or None."""
+    return service_of(key.table or "", key.operation)
+
+
+def counted_name(series: Series) -> str:
+    """Return a name that shows a series' service even without the operation: ``shop`` becomes ``shop/``."""
+    return f"{series.table}/" if service_of(series.table, series.operation) == series.table else series.table
+
+
 def owner_of(table: str) -> str:
     """Return the service of a name such as ``shop/checkout``, and any other name as it is."""
     return table.partition("/")[0]
+
+
+def part_of(table: str) -> str:
+    """Return the ``checkout`` of a name such as ``shop/checkout``, and any other name as it is."""
+    return table.partition("/")[2] if service_of(table) else table
+
+
+def with_owner(table: str, service: str) -> str:
+    """Return a name such as ``shop`` or ``shop/checkout`` with another service in place of ``shop``."""
+    return service + table.removeprefix(owner_of(table))
 
 
 def subject_of(series: Series) -> Subject | None:

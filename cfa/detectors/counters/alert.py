@@ -179,7 +179,7 @@ class CounterAlert:
         therefore stay quiet for clearly longer than the recent pauses between its failures.
         """
         needed = QUIET_SECONDS[min(self.returns, len(QUIET_SECONDS) - 1)]
-        if not service_of(counter_set.table_index.tables[int(self.rows[0]) // 2], ""):
+        if not service_of(counter_set.table_index.tables[int(self.rows[0]) // 2]):
             return needed
         failing = [at for at, _, bad in counter_set.tables.rings.recent_slots(self.rows, 1) if bad and at >= self.since]
         pause = max((later - earlier - TICK_SECONDS for earlier, later in pairwise(failing)), default=0)

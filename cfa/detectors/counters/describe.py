@@ -101,7 +101,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         if side != "client"
         else ServerAssessment(),
         blast_radius=BlastRadius(
-            operations=("check",) if service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2], "") else (),
+            operations=("check",) if service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2]) else (),
             tables=_worst_tables(alert, counter_set),
             share_of_region=_traffic_fraction(alert, counter_set, range(len(SIDES))),
             share_of_operations=_traffic_fraction(alert, counter_set, sides(alert.rows)),
@@ -138,7 +138,7 @@ def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Itera
 def _build_summary(alert: CounterAlert, counter_set: CounterSet, context: AlertContext, ratio_text: str) -> str:
     tables, name = len(alert.subjects()), next(iter(alert.scope.values()))
     subject, is_singular = {
-        "table": (name if "service" in alert.scope or service_of(name, "") else f"Table {name}", True),
+        "table": (name if "service" in alert.scope or service_of(name) else f"Table {name}", True),
         "group": (f"{tables} {'parts' if 'service' in alert.scope else 'tables'} of {name}", False),
         "tables": (f"{tables} tables", False),
         "service": (f"The service ({tables} tables)", True),
@@ -147,7 +147,7 @@ def _build_summary(alert: CounterAlert, counter_set: CounterSet, context: AlertC
     if context.limit_ms is not None:
         late = f"{alert.bad} of {alert.attempts} answers ({ratio_text}) took longer than {context.limit_ms:g} ms"
         return f"{subject} {'is' if is_singular else 'are'} slow: {late} since {since} UTC"
-    is_of_services = service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2], "") is not None
+    is_of_services = service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2]) is not None
     operations = "" if is_of_services else f" {' and '.join(f'{SIDES[side]}s' for side in sides(alert.rows))}"
     burn = counter_set.tables.assessment.burn[0, alert.rows]
     burning = burn[np.isfinite(burn)]

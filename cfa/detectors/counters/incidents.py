@@ -154,7 +154,7 @@ class TableIncidents:
         group, members = counter_set.largest_group(subjects)
         name = counter_set.table_index.groups[group][1]
         if name != UNGROUPED and members >= GROUP_TABLE_FRACTION * len(subjects):
-            is_service = service_of(counter_set.table_index.tables[int(subjects[0])], "")
+            is_service = service_of(counter_set.table_index.tables[int(subjects[0])])
             return "group", {"service" if is_service else "group": name}
         is_large = len(subjects) >= max(
             MIN_SERVICE_TABLES, SERVICE_TABLE_FRACTION * count_active_tables(counter_set, vantage)

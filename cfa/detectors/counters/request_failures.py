@@ -36,7 +36,7 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
 from cfa.statistics.windows import sum_by_kind
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import counted_name
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
@@ -106,7 +106,7 @@ class RequestFailureDetector:
                 continue
             if self._should_count(series):
                 self._count(reading, entry.received_at, (good, bad, excluded))
-            reports = self._failure_reports.get((table_name(series), SIDES.index(series.operation.side)))
+            reports = self._failure_reports.get((counted_name(series), SIDES.index(series.operation.side)))
             if reports is not None and series.level is Level.CALL:
                 reports.calls, reports.calls_failed = reports.calls + good + bad, reports.calls_failed + bad
 
@@ -121,7 +121,7 @@ class RequestFailureDetector:
         """Add a reading's (good, bad, excluded) ``counts`` to its table, and record which host reported failures."""
         series, table_index = reading.series, self.counter_set.table_index
         vantage = Vantage.SERVER if series.vantage is Vantage.SERVER else Vantage.CUSTOMER
-        table = table_name(series)
+        table = counted_name(series)
         if table_index.find_subject(vantage, table) is None and len(table_index.tables) >= MAX_SUBJECTS:
             self.dropped_requests += sum(counts)
             return
@@ -258,9 +258,3 @@ class RequestFailureDetector:
         failing = msgspec.convert(state["failing"], list[tuple[str, int, FailureReports]])
         self._failure_reports = {(table, side): reports for table, side, reports in failing}
         self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}
-
-
-def table_name(series: Series) -> str:
-    """Return the name to count a series under; a service without a route gets a trailing slash, as in ``shop/``."""
-    is_service = "/" not in series.table and service_of(series.table, series.operation)
-    return f"{series.table}/" if is_service else series.table

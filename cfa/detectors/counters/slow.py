@@ -15,12 +15,12 @@ from cfa.config.policy import EPISODE_GAP_SECONDS
 from cfa.config.slow import SlowObjective
 from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.request_failures import MAX_SUBJECTS, ONE_CUSTOMER_ALONE, RequestFailureDetector, table_name
+from cfa.detectors.counters.request_failures import MAX_SUBJECTS, ONE_CUSTOMER_ALONE, RequestFailureDetector
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
-from fivenines_core.model.subject import is_check, owner_of
+from fivenines_core.model.subject import counted_name, is_check, owner_of
 from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
 from fivenines_core.wire.observation import Vantage
@@ -85,7 +85,7 @@ class SlowResponseDetector(RequestFailureDetector):
     def _follow_spell(self, reading: Reading, fast_buckets: int) -> None:
         series, at, slow = reading.series, float(reading.at), reading.latency[fast_buckets:]
         check = series.endpoint if series.vantage is Vantage.CANARY and is_check(series.operation) else None
-        spell = self._spells.get(key := (table_name(series), check or ""))
+        spell = self._spells.get(key := (counted_name(series), check or ""))
         if any(slow) and (spell or len(self._spells) < MAX_SUBJECTS):
             if spell is None or spell.is_over:
                 spell = self._spells[key] = SlowSpell(*key, at)

@@ -138,7 +138,7 @@ class TableIndex:
 
     def group_name(self, table: str) -> str:
         """Return a table's group: its service, or else the group pattern's match, or else :data:`UNGROUPED`."""
-        if service := service_of(table, ""):
+        if service := service_of(table):
             return service
         match = self._pattern.search(table) if self._pattern else None
         return UNGROUPED if match is None else match.group(1 if match.re.groups else 0) or UNGROUPED

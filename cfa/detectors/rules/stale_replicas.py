@@ -49,7 +49,7 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
 
     def _details(self, warnings: dict[str, dict[str, StaleReplicaWarning]]) -> IncidentDetails:
         active = {table: min(own.values(), key=lambda warning: warning.since) for table, own in warnings.items()}
-        service, *others = {service_of(table, "") for table in active}
+        service, *others = {service_of(table) for table in active}
         descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in active.items())
         return IncidentDetails(
             scope={"service": service} if service and not others else {"region": self._region},

@@ -39,8 +39,7 @@ class ProbeAlertCounts:
     * ``successes``: the successes between the first failure and the last.
     * ``tail``, ``tail_hosts``: the successes since the last failure, in total and by canary host.
     * ``looks``, ``failed_looks``: the confirmation probes, and those of them that failed.
-    * ``samples``: the failures that help to locate the fault. These are the failures of scheduled probes, and all
-      failures of a check, since a check takes the same route whatever triggered it.
+    * ``samples``: the failures that help to locate the fault, which are those of scheduled probes.
     * ``wrong``: the number of wrong answers.
     * ``sides``: the failures of reads (0) and of writes (1).
     * ``failed_places``: the failures by index into ``Cube.paths``.
@@ -103,9 +102,9 @@ class ProbeAlertCounts:
         if row["confirm"]:
             self.looks += bad
             self.failed_looks += bad
-        path = cube.paths[path_index]
-        if not row["confirm"]:
+        else:
             self.samples += bad
+        path = cube.paths[path_index]
         self.bad_hosts[path.host] += bad
         self.sides[path.side] += bad
         self.failed_places[path_index] += bad

@@ -431,5 +431,5 @@ def _recount(alert: ProbeAlert, context: EvaluationContext) -> None:
 
 def _services_in(incident: Incident) -> set[str]:
     """Return the ``dynamodb:`` services that fail in an incident; none if the bundled store's own tables fail too."""
-    services = [service_of(table, "") for table in incident.blast_radius.tables]
+    services = [service_of(table) for table in incident.blast_radius.tables]
     return {service for service in services if service} if all(services) else set()

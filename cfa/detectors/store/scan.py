@@ -34,7 +34,7 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import KINDS
 from cfa.statistics.cube import NO_NODE, SIDES, Cube
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import Connection
 
 Floats = NDArray[np.float64]
@@ -209,8 +209,8 @@ class ScopeScan:
         own_kind, values = self.cube.nodes[e.node]
         attempts = self._totals[1][:, 0, 0]
         equivalents: list[int] = []
-        if own_kind == "table" and "/" in values[0]:
-            equivalents = [self.cube.node_index(("service", (owner_of(values[0]),)))]
+        if own_kind == "table" and (service := service_of(values[0])):
+            equivalents = [self.cube.node_index(("service", (service,)))]
         elif own_kind == "zone":
             equivalents = [
                 i
