@@ -1,4 +1,4 @@
-"""Settings, a webhook receiver and an HTTP helper for a running alarm engine."""
+"""Settings and an HTTP helper for a running alarm engine."""
 
 from pathlib import Path
 from typing import Any

@@ -28,7 +28,7 @@ from fivenines.commands.status import render_screen
 from fivenines.commands.views import incident_table, incident_text
 from fivenines_core.wire.api.incidents import Incident as IncidentView
 from fivenines_core.wire.api.reading import read
-from tests.cfa.incidents.quiet_evaluator import Quiet
+from tests.cfa.incidents.empty_feed import Quiet
 from tests.ports import free_port
 
 

@@ -21,7 +21,7 @@ from cfa.statistics.objective import Objective
 from tests.cfa.bulk.notifications import lines, told
 from tests.cfa.bulk.runner_support import Collector, committer_of, dying, live, outcome, story
 from tests.cfa.detectors.counters.feeding import BEGIN
-from tests.cfa.incidents.quiet_evaluator import Quiet
+from tests.cfa.incidents.empty_feed import Quiet
 
 
 @pytest.fixture(autouse=True)

@@ -14,7 +14,7 @@ from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
 from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.detectors.rules.notifications import told
+from tests.cfa.detectors.rules.archive_samples import told
 from tests.cfa.detectors.servers.customer_calls import calls
 from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.on_call import messages, older_message, with_kinds

@@ -29,7 +29,7 @@ from cfa.incidents.triage import Evidence, Triage
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.incidents.quiet_evaluator import Quiet
+from tests.cfa.incidents.empty_feed import Quiet
 from tests.cfa.on_call import OnCall, older_message
 from tests.cfa.shell_world import EPOCH, incident
 from tests.cfa.world import START, World, path_errors, router_errors

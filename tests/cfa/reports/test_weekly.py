@@ -36,7 +36,7 @@ from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from tests.cfa.mail_server import Mailbox, mail_server
-from tests.cfa.reports.weekly_support import started
+from tests.cfa.reports.components import started
 from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_series
 from tests.ports import free_port

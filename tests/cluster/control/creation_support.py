@@ -1,4 +1,4 @@
-"""A new table, and a hook into the steps of its creation."""
+"""A new table, and its catalogue item after a write."""
 
 import msgspec
 

@@ -31,7 +31,7 @@ from fivenines.config import load
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Unobserved
 from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.reports.weekly_support import started
+from tests.cfa.reports.components import started
 from tests.cfa.world import START
 from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_batch, make_health, make_series

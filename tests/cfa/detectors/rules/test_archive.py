@@ -8,7 +8,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.open_incidents import OpenIncidents
 from cfa.messages.labels import alert_labels
 from collector.scrape.exposition import read
-from tests.cfa.detectors.rules.notifications import told
+from tests.cfa.detectors.rules.archive_samples import told
 from tests.cfa.on_call import with_kinds
 
 NOW = 1_764_000_000.0

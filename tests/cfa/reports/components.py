@@ -1,4 +1,4 @@
-"""Starting an alarm engine that sends weekly reports."""
+"""Running a collector or an alarm engine inside a test."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""Summaries of notifications, for assertions."""
+"""Sample feed entries with the archive gauges of storage nodes."""
 
 from cfa.detectors.rules.archive import AGE, BUDGET
 from fivenines_core.wire.observation import Vantage

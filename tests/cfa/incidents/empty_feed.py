@@ -1,4 +1,4 @@
-"""An evaluator without traffic, for tests of operators' actions."""
+"""A feed without entries."""
 
 import asyncio
 
