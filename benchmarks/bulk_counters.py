@@ -22,7 +22,7 @@ from benchmarks.bulk_frames import RemoteWrite, Ticks, table
 from benchmarks.figures import Result
 from benchmarks.target_files import free_port
 from collector.config import CollectorConfig
-from fivenines_core.wire.column_batch import decode_told
+from fivenines_core.wire.column_batch import decode_counter_feed
 from tests.processes import memory_bytes, running
 
 SERIES = int(os.environ.get("BENCH_SERIES", "1000000"))
@@ -178,7 +178,7 @@ def _feed(door: Door) -> dict[str, float]:
     before, own, cursor, samples = _cpu_seconds(door.pid), 0.0, 0, 0
     while data := door.ask("GET", f"/v1/counters/feed?after={cursor}"):
         began = time.process_time()
-        for entry, increments in decode_told(data):
+        for entry, increments in decode_counter_feed(data):
             cursor = entry.cursor
             samples += sum(len(one.values) for one in increments)
         own += time.process_time() - began

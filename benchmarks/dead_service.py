@@ -9,12 +9,12 @@ import tempfile
 from pathlib import Path
 
 from benchmarks.figures import Result
-from collector.audit.verify import verify
 from collector.config import CollectorConfig
 from collector.ledger.housekeeping import DELETE_BATCH_ROWS, delete_expired, thin_failures
 from collector.ledger.ledger import Ledger
 from collector.ledger.thinning import Thinning
 from collector.ledger.upkeep import release_pages
+from collector.verify import verify
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
 from fivenines_core.wire.series import Health, Reading, Series

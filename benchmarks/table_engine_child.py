@@ -20,7 +20,15 @@ from cfa.statistics.objective import Objective
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.queries import encode_series_page
 from collector.bulk.store import CounterStore
-from fivenines_core.wire.column_batch import Counts, Increments, decode, decode_told, encode, encode_names, sections_of
+from fivenines_core.wire.column_batch import (
+    Counts,
+    Increments,
+    decode,
+    decode_counter_feed,
+    encode,
+    encode_names,
+    sections_of,
+)
 
 NAMES_AT_ONCE = 50_000
 SAMPLES = 50_000
@@ -128,7 +136,7 @@ def main() -> None:
             store.apply(frames[group : group + 64], at=at + 5.0)
         taken = time.process_time()
         while data := store.log.read(cursor, FEED_BYTES):
-            for told, increments in decode_told(data):
+            for told, increments in decode_counter_feed(data):
                 if fleet.is_tick_due(told.received_at):
                     raise AssertionError("the tick is called below")
                 fleet.ingest(told, increments)

@@ -1,4 +1,9 @@
-"""Entry point of the collector process: build its components and run them behind the HTTP server (shell)."""
+"""Entry point of the collector process: build its components and run them behind the HTTP server (shell).
+
+An optional feature is imported by the function that wires it, and only if it is configured.
+"""
+
+# ruff: noqa: PLC0415
 
 import asyncio
 import time
@@ -15,28 +20,26 @@ from prometheus_client import CollectorRegistry
 from collector.api.confirmations import ConfirmationApi
 from collector.api.http import listening, load_access
 from collector.api.routes import CollectorApi
-from collector.bulk.routes import CountersApi
+from collector.api.totals_page import TotalsCollector
+from collector.bulk.wiring import BulkCounters
 from collector.config import CollectorConfig
 from collector.customers.receivers import CustomerReceivers
-from collector.export.metrics import RemoteWriteMetrics
-from collector.export.page import TotalsCollector
-from collector.export.sender import RemoteWriteSender
 from collector.ingest.metrics import Metrics
-from collector.ingest.submission import Submission
-from collector.jetstream.intake import JetStreamIntake
+from collector.ingest.scrape_troubles import clear_removed_targets
 from collector.ledger.housekeeping import Housekeeper
 from collector.ledger.ledger import Ledger
 from collector.ledger.upkeep import FileUpkeep
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
-from collector.scrape.scraper import Scraper
-from collector.scrape.server_outcomes import ServerOutcomeJoiner
 from fivenines_core.io import disk_watch
 from fivenines_core.io.http_client import http_session
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.series import TargetState
 
 if TYPE_CHECKING:
     from collector.history.reading import History
+
+Task = Callable[[], Coroutine[Any, Any, None]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,9 +58,9 @@ class Collector:
     reader: LedgerReader
     confirmations: ConfirmationApi
     customers: CustomerReceivers
-    counters: CountersApi
+    counters: BulkCounters
     api: CollectorApi
-    tasks: tuple[Callable[[], Coroutine[Any, Any, None]], ...]
+    tasks: tuple[Task, ...]
 
     async def close(self) -> None:
         """Flush pending writes, then close all files."""
@@ -117,33 +120,32 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     registry = CollectorRegistry()
     metrics = Metrics(registry)
     confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
-    joiner = ServerOutcomeJoiner(config, writer, metrics, session=ports.session)
-    scraper = Scraper(config, writer, metrics, clock=clock, session=ports.session)
     customers = CustomerReceivers(config, writer, registry, ledger, clock=clock)
-    counters = CountersApi(config, registry, clock)
-    totals_collector = TotalsCollector() if config.expose_merged else None
+    counters = BulkCounters(config, registry, clock)
     writer.status.on_commit = metrics.record_commit
-    writer.status.on_stored = _combine_listeners(
-        joiner.on_stored, confirmations.on_stored, *([totals_collector.record] if totals_collector else [])
-    )
-    tasks = [counters.run, scraper.run, joiner.run, customers.run]
+    writer.status.on_stored.append(confirmations.on_stored)
+    totals_collector = TotalsCollector() if config.expose_merged else None
+    if totals_collector is not None:
+        writer.status.on_stored.append(totals_collector.record)
+    targets, tasks = _build_scraping(config, ports, writer, metrics)
+    tasks += [counters.run, customers.run]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
+        from collector.jetstream.intake import JetStreamIntake
+
         folder, late = config.data_dir, config.late_seconds
         intake = JetStreamIntake(config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock)
         confirmations.add_listener(intake.queue_confirmations)
         tasks.append(intake.run)
-    senders = _build_remote_write_senders(config, ledger.name, reader, writer, registry, clock=clock)
-    tasks += [sender.run for sender in senders]
+    tasks += _build_remote_write_senders(config, ledger.name, reader, writer, registry, clock=clock)
     api = CollectorApi(
         writer=writer,
         reader=reader,
         metrics=metrics,
         registry=registry,
-        counters=counters,
-        customers=customers,
+        optional_routes=(partial(counters.add_routes, may_write=access.may_write), customers.add_routes),
         confirmations=confirmations,
-        targets=scraper.states,
+        targets=targets,
         access=access,
         totals_collector=totals_collector,
         late_seconds=config.late_seconds,
@@ -163,15 +165,15 @@ def _build_maintenance(
     *,
     history: "History | None",
     metrics: Metrics,
-) -> list[Callable[[], Coroutine[Any, Any, None]]]:
+) -> list[Task]:
     """Return the background tasks that look after the stored data and its disk."""
-    tasks: list[Callable[[], Coroutine[Any, Any, None]]] = [
+    tasks: list[Task] = [
         Housekeeper(config, writer, metrics, clock=ports.clock).run,
         FileUpkeep(ledger, writer, ports.clock).run,
         partial(ports.watch_disk, config.data_dir, "collector"),
     ]
     if history is not None:
-        from collector.history.retention import HistoryMaintainer  # noqa: PLC0415 (loaded with the history)
+        from collector.history.retention import HistoryMaintainer
 
         tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=ports.clock).run)
     return tasks
@@ -181,20 +183,27 @@ def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
     """Open the history if it is enabled. It is imported late, because the Parquet library takes 30 MB of memory."""
     if not config.history.enabled:
         return None
-    from collector.history.index import HistoryIndex  # noqa: PLC0415
-    from collector.history.retention import open_history  # noqa: PLC0415
+    from collector.history.index import HistoryIndex
+    from collector.history.retention import open_history
 
     return open_history(config, HistoryIndex(config.data_dir))
 
 
-def _combine_listeners(*listeners: Callable[[Submission, float], None]) -> Callable[[Submission, float], None]:
-    """Return one callback that passes each durably stored submission to all ``listeners``."""
+def _build_scraping(
+    config: CollectorConfig, ports: Ports, writer: LedgerWriter, metrics: Metrics
+) -> tuple[Callable[[], list[TargetState]], list[Task]]:
+    """Return a function that lists the states of the scraped servers, and the tasks that query them."""
+    clear_removed_targets(config)
+    if not (config.scrape or config.service_counters):
+        writer.status.on_stored.append(metrics.count_unknown_routers)
+        return list, []
+    from collector.scrape.scraper import Scraper
+    from collector.scrape.server_outcomes import ServerOutcomeJoiner
 
-    def notify_all(submission: Submission, received_at: float) -> None:
-        for listener in listeners:
-            listener(submission, received_at)
-
-    return notify_all
+    scraper = Scraper(config, writer, metrics, clock=ports.clock, session=ports.session)
+    joiner = ServerOutcomeJoiner(config, writer, metrics, session=ports.session)
+    writer.status.on_stored.append(joiner.on_stored)
+    return scraper.states, [scraper.run, joiner.run]
 
 
 def _build_remote_write_senders(
@@ -205,17 +214,20 @@ def _build_remote_write_senders(
     registry: CollectorRegistry,
     *,
     clock: Callable[[], float],
-) -> list[RemoteWriteSender]:
+) -> list[Task]:
     """Create the remote-write senders.
 
     This happens before any batch is accepted, so that a new receiver misses none.
     """
     if not config.remote_write:
         return []
+    from collector.export.metrics import RemoteWriteMetrics
+    from collector.export.sender import RemoteWriteSender
+
     metrics = RemoteWriteMetrics(registry)
     return [
         RemoteWriteSender(
             receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, metrics=metrics, clock=clock
-        )
+        ).run
         for receiver in config.remote_write
     ]

@@ -20,7 +20,7 @@ from cfa.delivery.planning import Planner
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import LOG
 from collector.api.confirmation_requests import ConfirmationBoard
-from collector.export.page import TotalsCollector
+from collector.api.totals_page import TotalsCollector
 from collector.ingest import batch as ingest
 from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger

@@ -5,12 +5,12 @@ belong to each number.
 """
 
 from cfa.feeds.collector_client import CollectorClient
-from fivenines_core.wire.column_batch import Frame, Increments, Told, decode, decode_told
+from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments, decode, decode_counter_feed
 
 RESPONSE_TIMEOUT_SECONDS = 30.0
 SERIES_PAGE_SIZE = 65_536
 
-Entry = tuple[Told, tuple[Increments, ...]]
+Entry = tuple[FeedHeader, tuple[Increments, ...]]
 
 
 class CountersSource:
@@ -23,7 +23,10 @@ class CountersSource:
         """Long-poll for the entries after the cursor; this can also raise :class:`cfa.feeds.port.FeedGap`."""
         query = {"after": str(after), "wait": f"{wait_seconds:g}"}
         return await self._collector.fetch(
-            "/v1/counters/feed", query, wait_seconds + RESPONSE_TIMEOUT_SECONDS, lambda body: list(decode_told(body))
+            "/v1/counters/feed",
+            query,
+            wait_seconds + RESPONSE_TIMEOUT_SECONDS,
+            lambda body: list(decode_counter_feed(body)),
         )
 
     async def series(self, first: int) -> Frame | None:

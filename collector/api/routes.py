@@ -8,7 +8,7 @@ import asyncio
 import logging
 import sqlite3
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Sequence
 from typing import Any
 
 from aiohttp import web
@@ -24,16 +24,13 @@ from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
 from collector.api.ledger import LedgerApi
 from collector.api.parameters import QueryError
-from collector.bulk.routes import CountersApi
-from collector.customers.receivers import CustomerReceivers
-from collector.history.manifest import HistoryUnavailable
 from collector.ingest import batch as ingest
 from collector.ingest.batch import STATUS, Duplicate, RejectedError, RejectionReason
 from collector.ingest.body import BodyReader, reject_compressed
 from collector.ingest.metrics import Metrics
 from collector.ingest.overload import Overloads
 from collector.ingest.submission import Stored, WriteResult
-from collector.ledger.file import is_damage
+from collector.ledger.file import HistoryUnavailable, is_damage
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.queries.ledger import LedgerReader, encode_rows
 from fivenines_core.io.access import AccessPolicy
@@ -83,8 +80,7 @@ class CollectorApi:
         reader: LedgerReader,
         metrics: Metrics,
         registry: CollectorRegistry,
-        counters: CountersApi,
-        customers: CustomerReceivers,
+        optional_routes: Sequence[Callable[[web.UrlDispatcher], None]],
         confirmations: ConfirmationApi,
         targets: Callable[[], list[TargetState]],
         access: AccessPolicy,
@@ -97,8 +93,7 @@ class CollectorApi:
         self._reader = reader
         self._metrics = metrics
         self._registry = registry
-        self._counters = counters
-        self._customers = customers
+        self._optional_routes = optional_routes
         self._confirmations = confirmations
         self._targets = targets
         self._access = access
@@ -123,8 +118,8 @@ class CollectorApi:
         application.router.add_get("/v1/health_spans", self._get_health_spans)
         application.router.add_get("/v1/failures", self._get_failures)
         application.router.add_get("/v1/targets", self._get_targets)
-        self._counters.add_routes(application.router, may_write=self._access.may_write)
-        self._customers.add_routes(application.router)
+        for add_routes in self._optional_routes:
+            add_routes(application.router)
         self._confirmations.add_routes(application.router)
         LedgerApi(self._reader, self._writer, clock=self._clock).add_routes(application.router)
         LeaseApi(may_write=self._access.may_write).add_routes(application.router)

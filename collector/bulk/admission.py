@@ -25,11 +25,11 @@ from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
 from fivenines_core.wire.column_batch import (
     Counts,
+    FeedHeader,
     Frame,
     FrameError,
     Increments,
     Names,
-    Told,
     decode,
     encode,
     sections_of,
@@ -62,7 +62,7 @@ class AcceptedFrame:
     """
 
     record: bytes
-    feed_header: Told
+    feed_header: FeedHeader
     increments: tuple[Increments, ...]
     samples: int
 
@@ -91,7 +91,7 @@ def read(body: bytes) -> Frame:
         raise BulkRejectedError(BulkRejectionReason.MALFORMED, str(error)) from error
     if frame.end != len(body):
         raise BulkRejectedError(BulkRejectionReason.MALFORMED, f"byte {frame.end}: more than one frame")
-    if isinstance(frame.header, Told):
+    if isinstance(frame.header, FeedHeader):
         raise BulkRejectedError(BulkRejectionReason.MALFORMED, "header: an entry of the feed is not for sending")
     return frame
 
@@ -199,7 +199,7 @@ class Admission:
 
     # --- counting -----------------------------------------------------------------------------------------------------------
 
-    def count(self, header: Told, increments: tuple[Increments, ...]) -> None:
+    def count(self, header: FeedHeader, increments: tuple[Increments, ...]) -> None:
         """Add the counts of a durable record, unless a sealed version of its interval already includes them."""
         start = interval_of(header.at)
         if increments and header.cursor > self.through.get(start, 0):
@@ -210,7 +210,7 @@ class Admission:
         header = frame.header
         if isinstance(header, Names):
             self._register(frame, header, body, self.received_at, series_max=2**32)
-        elif isinstance(header, Told) and header.cursor > self.cursor:
+        elif isinstance(header, FeedHeader) and header.cursor > self.cursor:
             sender = self.senders.touch(header.host, header.boot, header.zone, header.received_at)
             record_sequence(sender, header.sequence)
             sender.dropped += header.dropped
@@ -222,7 +222,7 @@ def _build_accepted_frame(
     header: Counts, cursor: int, received_at: float, increments: tuple[Increments, ...]
 ) -> AcceptedFrame:
     sections, arrays = sections_of(increments)
-    feed_header = Told(
+    feed_header = FeedHeader(
         cursor=cursor, received_at=received_at, host=header.host, zone=header.zone, boot=header.boot,
         sequence=header.sequence, at=header.at, sections=sections, dropped=header.dropped,
     )  # fmt: skip

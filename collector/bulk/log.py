@@ -26,7 +26,7 @@ from pathlib import Path
 
 from collector.ledger.file import LedgerError
 from fivenines_core.io.durable_files import make_folder, sync_data, sync_folder
-from fivenines_core.wire.column_batch import MAX_HEADER_BYTES, PREFIX, Told, decode_header
+from fivenines_core.wire.column_batch import MAX_HEADER_BYTES, PREFIX, FeedHeader, decode_header
 
 MAGIC = b"5NL1"
 RECORD = struct.Struct("<4sIQQ")
@@ -214,7 +214,7 @@ def _index_segment(segment: Segment) -> None:
 
 def _index_entry(segment: Segment, frame: bytes, offset: int, length: int | None = None) -> None:
     header = decode_header(frame)
-    if isinstance(header, Told):
+    if isinstance(header, FeedHeader):
         # Append the span first: a feed reader on another thread finds entries by their cursor.
         segment.spans.append((offset, len(frame) if length is None else length))
         segment.cursors.append(header.cursor)

@@ -6,6 +6,8 @@ Bulk counters are request counts for very many tables, which servers send to ``P
 from enum import StrEnum
 from typing import Any
 
+MAX_BODY_BYTES = 16 * 1024 * 1024
+
 
 class BulkRejectionReason(StrEnum):
     """The reason for rejecting a frame (a closed set, also the label of ``collector_counters_refused_total``)."""

@@ -1,6 +1,6 @@
 """HTTP routes for bulk counters: request counts of up to millions of series, sent as binary columns (shell).
 
-The counters' writer is opened, and its libraries are imported, on first use.
+The counters' writer is opened on first use.
 
 * ``POST /v1/counters``: one frame of :mod:`fivenines_core.wire.column_batch` → 200 ``{"status": "accepted" |
   "duplicate" | "registered"}`` once it is durable; 409 ``unknown_series`` with ``ranges`` of numbers to register first;
@@ -17,26 +17,23 @@ import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
-from prometheus_client import CollectorRegistry
 
 from collector.api import parameters as query
-from collector.api.http import make_expect_handler
 from collector.api.parameters import QueryError
+from collector.bulk import queries
+from collector.bulk.admission import AcceptedFrame, RegisteredFrame
 from collector.bulk.metrics import BulkMetrics
-from collector.bulk.rejections import STATUS, BulkRejectedError, BulkRejectionReason
+from collector.bulk.rejections import MAX_BODY_BYTES, STATUS, BulkRejectedError, BulkRejectionReason
+from collector.bulk.writer import CounterSettings, CounterWriter
 from collector.config import CollectorConfig
 from collector.ingest.batch import RejectedError
 from collector.ingest.body import BodyReader, reject_compressed
 from fivenines_core.io.responses import json_response
 
-if TYPE_CHECKING:
-    from collector.bulk.writer import CounterWriter
-
-MAX_BODY_BYTES = 16 * 1024 * 1024
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
 FEED_BYTES = 16 * 1024 * 1024
 WAIT_SECONDS_MAX = 60.0
@@ -53,9 +50,9 @@ def _frames_response(body: bytes) -> web.Response:
 class CountersApi:
     """Handlers of the ``/v1/counters`` routes, and owner of the counters' writer."""
 
-    def __init__(self, config: CollectorConfig, registry: CollectorRegistry, clock: Callable[[], float]) -> None:
+    def __init__(self, config: CollectorConfig, folder: Path, metrics: BulkMetrics, clock: Callable[[], float]) -> None:
         self._config, self._clock = config, clock
-        self._metrics = BulkMetrics(registry)
+        self._folder, self._metrics = folder, metrics
         self._writer: CounterWriter | None = None
         self._opening = asyncio.Lock()
         self._opened = asyncio.Event()
@@ -64,29 +61,16 @@ class CountersApi:
         self._query_thread = ThreadPoolExecutor(1, thread_name_prefix="counters-query")
         self._totals_thread = ThreadPoolExecutor(1, thread_name_prefix="counters-totals")
         self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
-
-    def add_routes(self, router: web.UrlDispatcher, *, may_write: Callable[[web.Request], bool]) -> None:
-        """Register the routes; ``may_write`` returns whether a request has the write token."""
-        router.add_post(
-            "/v1/counters",
-            self._handle_rejections(self._post),
-            expect_handler=make_expect_handler(MAX_BODY_BYTES, may_write),
-        )
-        router.add_get("/v1/counters/feed", self._get_feed)
-        router.add_get("/v1/counters/series", self._get_series)
-        router.add_get("/v1/counters/intervals", self._get_intervals)
-        router.add_get("/v1/counters/totals", self._get_totals)
-        router.add_get("/v1/counters/senders", self._get_senders)
+        self.handlers: dict[str, Handler] = {
+            "/v1/counters": self._post,
+            "/v1/counters/feed": self._get_feed,
+            "/v1/counters/series": self._get_series,
+            "/v1/counters/intervals": self._get_intervals,
+            "/v1/counters/totals": self._get_totals,
+            "/v1/counters/senders": self._get_senders,
+        }
 
     # --- the writer -----------------------------------------------------------------------------------------------------------------
-
-    async def start(self) -> None:
-        """Open the writer now if an earlier process run left counters on disk.
-
-        Raises :class:`collector.ledger.file.LedgerError` if they are damaged.
-        """
-        if self._folder.exists():
-            await self.get_writer()
 
     async def run(self) -> None:
         """Wait until the writer is opened, then run its housekeeping until cancelled."""
@@ -100,11 +84,7 @@ class CountersApi:
         if self._writer is not None:
             await self._writer.close()
 
-    @property
-    def _folder(self) -> Path:
-        return self._config.data_dir / "counters"
-
-    async def get_writer(self) -> "CounterWriter":
+    async def get_writer(self) -> CounterWriter:
         """Return the writer, opening it on first use."""
         async with self._opening:
             if self._writer is None:
@@ -112,9 +92,7 @@ class CountersApi:
                 self._opened.set()
         return self._writer
 
-    async def _open(self) -> "CounterWriter":
-        from collector.bulk.writer import CounterSettings, CounterWriter  # noqa: PLC0415 (a collector without counters need not load numpy)
-
+    async def _open(self) -> CounterWriter:
         config = self._config
         settings = CounterSettings(
             seal_after_seconds=config.seal_after_seconds,
@@ -133,29 +111,24 @@ class CountersApi:
 
     # --- ingestion ----------------------------------------------------------------------------------------------------
 
-    def _handle_rejections(self, handler: Handler) -> Handler:
-        async def wrapped(request: web.Request) -> web.StreamResponse:
-            try:
-                return await handler(request)
-            except (BulkRejectedError, RejectedError) as rejection:
-                reason = BulkRejectionReason(rejection.reason.value)
-                self._metrics.count_rejection(reason)
-                extra = rejection.more if isinstance(rejection, BulkRejectedError) else {}
-                body = {"error": reason.value, "detail": rejection.detail, **extra}
-                response = json_response(body, STATUS.get(reason, 422))
-                if not request.content.at_eof():
-                    response.force_close()  # its body was not read, and will not be
-                return response
-
-        return wrapped
-
     async def _post(self, request: web.Request) -> web.StreamResponse:
+        try:
+            return await self._ingest(request)
+        except (BulkRejectedError, RejectedError) as rejection:
+            reason = BulkRejectionReason(rejection.reason.value)
+            self._metrics.count_rejection(reason)
+            extra = rejection.more if isinstance(rejection, BulkRejectedError) else {}
+            body = {"error": reason.value, "detail": rejection.detail, **extra}
+            response = json_response(body, STATUS.get(reason, 422))
+            if not request.content.at_eof():
+                response.force_close()  # its body was not read, and will not be
+            return response
+
+    async def _ingest(self, request: web.Request) -> web.StreamResponse:
         reject_compressed(request)
         timeout = self._config.request_seconds + (request.content_length or 0) / BODY_BYTES_PER_SECOND_MIN
         body = await self._body_reader.read(request, timeout)
         decision = await (await self.get_writer()).submit(body)
-        from collector.bulk.admission import AcceptedFrame, RegisteredFrame  # noqa: PLC0415 (loaded with the writer)
-
         if isinstance(decision, AcceptedFrame):
             self._metrics.samples.inc(decision.samples)
             return self._acknowledge("accepted")
@@ -190,48 +163,40 @@ class CountersApi:
             return self._gone_response(writer, "older entries are not kept any more")
         return _frames_response(body)
 
-    def _gone_response(self, writer: "CounterWriter", detail: str) -> web.Response:
+    def _gone_response(self, writer: CounterWriter, detail: str) -> web.Response:
         oldest = writer.store.log.oldest()
         return json_response(
             {"error": "gone", "detail": f"after: {detail}", "oldest": oldest or writer.status.newest + 1}, status=410
         )
 
     async def _get_series(self, request: web.Request) -> web.StreamResponse:
-        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
-
-        first, limit = query.parse_counters_page(request.query, reading.PAGE_MAX)
+        first, limit = query.parse_counters_page(request.query, queries.PAGE_MAX)
         writer = await self.get_writer()
         return _frames_response(
-            await self._run_in(self._query_thread, lambda: reading.encode_series_page(writer.store, first, limit))
+            await self._run_in(self._query_thread, lambda: queries.encode_series_page(writer.store, first, limit))
         )
 
     async def _get_intervals(self, request: web.Request) -> web.StreamResponse:
-        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
-
         span, table = query.parse_counters_intervals(request.query)
         if span.end - span.start > SPAN_SECONDS_MAX:
             raise QueryError(f"end: at most {SPAN_SECONDS_MAX:.0f} s after start here")
         writer = await self.get_writer()
         return json_response(
             await self._run_in(
-                self._query_thread, lambda: reading.read_intervals(writer.store, span.start, span.end, table)
+                self._query_thread, lambda: queries.read_intervals(writer.store, span.start, span.end, table)
             )
         )
 
     async def _get_totals(self, request: web.Request) -> web.StreamResponse:
-        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
-
         span, writer = query.parse_span(request.query), await self.get_writer()
         body = await self._run_in(
-            self._totals_thread, lambda: reading.read_totals(writer.store, span.start, span.end).encode()
+            self._totals_thread, lambda: queries.read_totals(writer.store, span.start, span.end).encode()
         )
         return web.Response(body=body, content_type="application/json")
 
     async def _get_senders(self, _request: web.Request) -> web.StreamResponse:
-        from collector.bulk import queries as reading  # noqa: PLC0415 (loaded with the writer)
-
         writer = await self.get_writer()
-        return json_response(await self._run_in(self._query_thread, lambda: reading.list_senders(writer.store)))
+        return json_response(await self._run_in(self._query_thread, lambda: queries.list_senders(writer.store)))
 
     async def _run_in(self, threads: ThreadPoolExecutor, work: Callable[[], Any]) -> Any:
         return await asyncio.get_running_loop().run_in_executor(threads, work)

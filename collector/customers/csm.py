@@ -7,31 +7,17 @@ The access keys and session tokens in an event are not read.
 """
 
 from dataclasses import dataclass
-from enum import StrEnum
 from math import isfinite
 
 import msgspec
 
+from collector.customers.context import IgnoreReason
 from collector.customers.vocabulary import bucket_of, operation_of, outcome_of
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase
 
 DATAGRAM_BYTES_MAX = 8 * 1024
 """The largest datagram that SDKs send."""
-
-
-class IgnoreReason(StrEnum):
-    """The reason for not counting an event. The set is closed, because the values are also metric labels."""
-
-    OVERSIZED = "oversized"
-    MALFORMED = "malformed"
-    VERSION = "version"
-    OTHER_TYPE = "other_type"
-    OTHER_SERVICE = "other_service"
-    BAD_NAME = "bad_name"
-    UNKNOWN_CUSTOMER = "unknown_customer"
-    FROM_THE_FUTURE = "from_the_future"
-    TOO_OLD = "too_old"
 
 
 class IgnoredError(ValueError):

@@ -35,7 +35,6 @@ MAX_CONCURRENT_REQUESTS = 4
 """The number of requests whose bodies are decoded and counted at the same time."""
 IDENTITY_LENGTH_MAX = 8 * 1024
 """The maximum total number of characters in a stream's labels."""
-OTLP_PATH, REMOTE_WRITE_PATH = "/v1/otlp/v1/metrics", "/v1/write"
 
 
 class MetricReceivers:
@@ -46,31 +45,28 @@ class MetricReceivers:
         context: ReceiverContext,
         submitter: BatchSubmitter,
         *,
+        started_at: float,
         body_seconds: float = 10.0,
         known: Iterable[LastPoint] = (),
     ) -> None:
-        """Create the handlers. ``known`` holds the last points that an earlier process run counted."""
+        """``started_at`` is the collector's start; ``known`` holds the last points that it counted before then."""
         self._context = context
         self._config = context.config
         self._metrics = context.metrics
         self._submitter = submitter
         self._body_seconds = body_seconds
         self._counter_mapper = remote_write.CounterMapper(self._config)
-        self._streams = StreamTracker(self._config.streams_max, born_ns=int(context.clock() * 1e9), known=known)
+        self._streams = StreamTracker(self._config.streams_max, born_ns=int(started_at * 1e9), known=known)
         self._buffer = CountBuffer()
         self._pending: list[CustomerBatch] = []
         self._lock = asyncio.Lock()
         self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
         self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
-    def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Register ``POST /v1/otlp/v1/metrics`` and ``POST /v1/write``."""
-        router.add_post(OTLP_PATH, self._handle_otlp)
-        router.add_post(REMOTE_WRITE_PATH, self._handle_remote_write)
-
     # --- OTLP -----------------------------------------------------------------------------------------------------------------
 
-    async def _handle_otlp(self, request: web.Request) -> web.StreamResponse:
+    async def handle_otlp(self, request: web.Request) -> web.StreamResponse:
+        """Handle ``POST /v1/otlp/v1/metrics``."""
         content_type = JSON if request.content_type == JSON else PROTOBUF
         try:
             if request.content_type not in (JSON, PROTOBUF):
@@ -118,7 +114,8 @@ class MetricReceivers:
 
     # --- remote write -----------------------------------------------------------------------------------------------------------
 
-    async def _handle_remote_write(self, request: web.Request) -> web.StreamResponse:
+    async def handle_remote_write(self, request: web.Request) -> web.StreamResponse:
+        """Handle ``POST /v1/write``."""
         try:
             payloads.check_version_1(
                 request.headers.get("Content-Type", ""), request.headers.get("Content-Encoding", "")

@@ -1,19 +1,23 @@
 """Wire up the collector's receivers of customers' counts: SDK events, OTLP and remote write (shell)."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from collector.config import CollectorConfig
-from collector.customers.batch_submitter import BatchSubmitter
 from collector.customers.context import ReceiverContext
-from collector.customers.csm_server import CsmServer
-from collector.customers.metric_receivers import MetricReceivers
 from collector.ingest.downtime import CSM
+from collector.ingest.submission import LastPoint
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import LedgerWriter
+from collector.ledger.writer import LedgerWriter, StorageUnavailableError
+
+if TYPE_CHECKING:
+    from collector.customers.csm_server import CsmServer
+    from collector.customers.metric_receivers import MetricReceivers
 
 
 class CustomerReceivers:
@@ -21,7 +25,7 @@ class CustomerReceivers:
 
     The endpoints are added to the collector's token-protected HTTP server. ``ledger``, the collector's database,
     supplies the state from before the last restart: the last counted value of each metric, and the customers that were
-    sending SDK events.
+    sending SDK events. Each receiver is imported at its first use.
     """
 
     def __init__(
@@ -33,23 +37,51 @@ class CustomerReceivers:
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        self._config = config.customers
-        context = ReceiverContext.of(config.customers, registry, late_seconds=config.late_seconds, clock=clock)
-        self.csm = CsmServer(context, BatchSubmitter(writer, CSM, clock=clock), ledger.read_last_activity(CSM))
-        self.metrics = MetricReceivers(
-            context,
-            BatchSubmitter(writer, "metrics", clock=clock),
-            body_seconds=config.request_seconds,
-            known=ledger.read_last_points(
-                2 * config.customers.streams_max
-            ),  # each stream may also have a record for its program
-        )
+        self._config, self._writer, self._started_at = config, writer, clock()
+        self._context = ReceiverContext.of(config.customers, registry, late_seconds=config.late_seconds, clock=clock)
+        self._last_activity = ledger.read_last_activity(CSM)
+        self._metric_receivers: MetricReceivers | None = None
+        # Each stream may also have a record for its program.
+        if known := ledger.read_last_points(2 * config.customers.streams_max):
+            self._load_metric_receivers(known)
+
+    @cached_property
+    def csm(self) -> "CsmServer":
+        """The server for SDK events."""
+        from collector.customers.batch_submitter import BatchSubmitter  # noqa: PLC0415
+        from collector.customers.csm_server import CsmServer  # noqa: PLC0415
+
+        submitter = BatchSubmitter(self._writer, CSM, clock=self._context.clock)
+        return CsmServer(self._context, submitter, self._last_activity)
+
+    def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> "MetricReceivers":
+        if self._metric_receivers is None:
+            try:
+                from collector.customers.batch_submitter import BatchSubmitter  # noqa: PLC0415
+                from collector.customers.metric_receivers import MetricReceivers  # noqa: PLC0415
+            except OSError as error:  # out of files: senders retry after a 503, but not after a 500
+                raise StorageUnavailableError(f"nothing was kept, send it again: {error}") from error
+            self._metric_receivers = MetricReceivers(
+                self._context,
+                BatchSubmitter(self._writer, "metrics", clock=self._context.clock),
+                started_at=self._started_at,
+                body_seconds=self._config.request_seconds,
+                known=known,
+            )
+        return self._metric_receivers
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the metric endpoints."""
-        self.metrics.add_routes(router)
+        router.add_post("/v1/otlp/v1/metrics", self._post_otlp)
+        router.add_post("/v1/write", self._post_remote_write)
+
+    async def _post_otlp(self, request: web.Request) -> web.StreamResponse:
+        return await self._load_metric_receivers().handle_otlp(request)
+
+    async def _post_remote_write(self, request: web.Request) -> web.StreamResponse:
+        return await self._load_metric_receivers().handle_remote_write(request)
 
     async def run(self) -> None:
         """Run the SDK event server until cancelled. Return at once if it has no port configured."""
-        if self._config.csm_port:
+        if self._config.customers.csm_port:
             await self.csm.run()

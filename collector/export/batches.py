@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from collector.export import message
-from collector.export.totals import ChangedKeys, ExportTotals, Sample, cell_samples, missed_sample
+from collector.ledger.running_totals import ChangedKeys, ExportTotals, Sample, cell_samples, missed_sample
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 
 from collector.export.batches import Frame
-from collector.export.totals import ChangedKeys, ExportTotals
+from collector.ledger.running_totals import ChangedKeys, ExportTotals
 from fivenines_core.io.durable_files import SQLITE_FULL_SYNC, make_folder
 
 _TABLES = (

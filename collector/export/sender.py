@@ -26,7 +26,7 @@ from collector.export.message import HEADERS
 from collector.export.metrics import RemoteWriteMetrics
 from collector.export.position import PositionFile
 from collector.export.retry import SendResult, classify_status, wait_seconds
-from collector.export.totals import CELLS_MAX, ChangedKeys
+from collector.ledger.running_totals import CELLS_MAX, ChangedKeys
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from fivenines_core.io.client_tls import client_tls

@@ -24,10 +24,11 @@ from collector.audit.report import Audit, find_gaps
 from collector.history import arrow, layout, manifest
 from collector.history.index import FILE_NAME
 from collector.history.layout import DAY_SECONDS
-from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError, ManifestFile
+from collector.history.manifest import Manifest, ManifestError, ManifestFile
 from collector.history.plan import ManifestCatalog
 from collector.history.reading import History
 from collector.history.store import HistoryStore
+from collector.ledger.file import HistoryUnavailable
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 

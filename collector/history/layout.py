@@ -119,11 +119,6 @@ def removal_marker_path(manifest: str) -> str:
     return manifest.removesuffix(".json") + ".removed.json"
 
 
-def choose_rollup(where: Mapping[str, str]) -> str:
-    """Return the kind of roll-up that has the dimensions in ``where``."""
-    return "tables" if "table" in where else "cells"
-
-
 def subject_key(where: Mapping[str, str]) -> str:
     """Return the canonical string for a set of dimension values, used as a key in the index."""
     return msgspec.json.encode(where, order="sorted").decode()

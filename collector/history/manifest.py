@@ -12,10 +12,6 @@ import msgspec
 FORMAT = 1
 
 
-class HistoryUnavailable(OSError):
-    """The history's folder or bucket cannot be read or written; the message gives the cause."""
-
-
 class ManifestError(ValueError):
     """The data is not a manifest, or does not match its digest."""
 

@@ -25,14 +25,15 @@ from numpy.typing import NDArray
 from collector.history import arrow, layout, manifest
 from collector.history.footers import FooterCache
 from collector.history.index import HistoryIndex
-from collector.history.layout import DAY_SECONDS, ROLLUPS, choose_rollup
-from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError
+from collector.history.layout import DAY_SECONDS, ROLLUPS
+from collector.history.manifest import Manifest, ManifestError
 from collector.history.plan import ManifestCatalog, PlannedRead
 from collector.history.store import HistoryStore
 from collector.history.sums import split_by_subject, table_to_totals
 from collector.ledger.arrow_arrays import from_numpy, split_dictionary_column, to_numpy
-from collector.ledger.availability import PartialCounts, compute_partial_counts
+from collector.ledger.availability import PartialCounts, choose_rollup, compute_partial_counts
 from collector.ledger.columns import Table
+from collector.ledger.file import HistoryUnavailable
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals

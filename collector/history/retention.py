@@ -18,12 +18,12 @@ from collector.history import bookkeeping, layout
 from collector.history.arrow import DimensionCodes
 from collector.history.index import HistoryIndex
 from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
-from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError
+from collector.history.manifest import Manifest, ManifestError
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.history.writing import HistoryWriter
 from collector.ingest.metrics import Metrics
-from collector.ledger.file import database_path, read_ledger_name, read_series
+from collector.ledger.file import HistoryUnavailable, database_path, read_ledger_name, read_series
 from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError

@@ -12,9 +12,10 @@ import pyarrow as pa
 
 from collector.history import arrow, layout
 from collector.history.arrow import DimensionCodes, IntervalSlice
-from collector.history.manifest import HistoryUnavailable, Manifest, ManifestFile, SealedVersion
+from collector.history.manifest import Manifest, ManifestFile, SealedVersion
 from collector.history.store import HistoryStore
 from collector.ledger.columns import Table
+from collector.ledger.file import HistoryUnavailable
 
 
 @dataclass(frozen=True, slots=True)

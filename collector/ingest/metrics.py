@@ -3,7 +3,8 @@
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 from collector.ingest.batch import Duplicate, RejectionReason
-from collector.ingest.submission import Stored
+from collector.ingest.server_outcome import select_traceable_failures
+from collector.ingest.submission import Stored, Submission
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.wire.codec import Batch
 
@@ -82,3 +83,9 @@ class Metrics:
         """Record the duration of one commit and the number of batches in it."""
         self.commit_seconds.observe(seconds)
         self.commit_batches.observe(batches)
+
+    def count_unknown_routers(self, submission: Submission, _received_at: float) -> None:
+        """Count the failures that could be looked up at their routers, for a collector that knows none."""
+        if isinstance(submission, Batch):
+            for _ in select_traceable_failures(submission):
+                self.joins.labels("unknown_router").inc()

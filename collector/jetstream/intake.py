@@ -21,9 +21,9 @@ import msgspec
 
 from collector.config.jetstream import JetStreamIntakeConfig
 from collector.ingest.batch import LATE_SECONDS, Duplicate, RejectedError
-from collector.ingest.message import admit
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import WriteResult
+from collector.jetstream.message import admit
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.io.nats_access import connect, require_packages

@@ -8,7 +8,7 @@ There is a separate result for each *vantage* (who counted: canary, customer or 
 single attempts or whole SDK calls).
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 import numpy as np
@@ -192,3 +192,8 @@ def _build_availability(parts: Sequence[PartialCounts], intervals: int) -> Avail
         failing=sum(part.failing for part in parts),
         versions={str(version): count for version, count in sorted(versions.items())},
     )
+
+
+def choose_rollup(where: Mapping[str, str]) -> str:
+    """Return the kind of roll-up that has the dimensions in ``where``."""
+    return "tables" if "table" in where else "cells"

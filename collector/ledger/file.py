@@ -25,6 +25,10 @@ class LedgerError(OSError):
     """A failure to open or write the ledger; the message gives the cause and the remedy."""
 
 
+class HistoryUnavailable(OSError):
+    """The history's folder or bucket cannot be read or written; the message gives the cause."""
+
+
 def _result_code(error: BaseException) -> int:
     """Return the primary SQLite result code of an error or of its cause, or 0."""
     code: int = getattr(error, "sqlite_errorcode", 0) or getattr(error.__cause__, "sqlite_errorcode", 0)

@@ -17,6 +17,7 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
 from collector.ledger.thinning import Thinning
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
+from fivenines_core.wire.interval import interval_of
 
 logger = logging.getLogger("collector")
 
@@ -79,6 +80,7 @@ class Housekeeper:
         self._clock = clock
         self._retention_clock = RetentionClock(writer.status.received_at)
         self._resealed_at = 0.0
+        self._sealed_for: tuple[int, int] | None = None
         self._deleted_at = -math.inf
         self._gaps_since: int | None = 0
         """The earliest interval that may have a missing neighbour; None if there are no gaps."""
@@ -97,10 +99,14 @@ class Housekeeper:
     async def _run_round(self, at: float) -> None:
         if not self._writer.status.healthy:
             return
-        while await self._writer.work(prepare_summaries):
-            pass
-        await self._seal(at)
         config = self._config
+        # Nothing becomes due unless the file changes, an interval ends, or late data has waited long enough.
+        state = (self._writer.commits, interval_of(at - config.seal_after_seconds))
+        if state != self._sealed_for or at - self._resealed_at >= RESEAL_SECONDS:
+            while await self._writer.work(prepare_summaries):
+                pass
+            await self._seal(at)
+            self._sealed_for = state
         pause = min(DELETE_SECONDS, config.feed_retention_seconds / 10, config.failure_retention_seconds / 10)
         if abs(at - self._deleted_at) >= pause:
             await self._delete(at)

@@ -61,6 +61,7 @@ class Ledger:
         self.path = database_path(folder)
         self.problem, self.is_damaged, self.is_paused = "", False, False
         self.repair: Rebuilt | None = None
+        self.commits = 0
         self._renames, self._clock = renames, clock
         self._database = sqlite3.connect(":memory:", check_same_thread=False)
         with contextlib.ExitStack() as on_error:
@@ -295,6 +296,7 @@ class Ledger:
             self._database.execute("BEGIN IMMEDIATE")
             yield self._database
             self._database.execute("COMMIT")
+            self.commits += 1
         except BaseException as error:
             with contextlib.suppress(sqlite3.Error):
                 self._database.execute("ROLLBACK")

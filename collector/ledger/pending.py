@@ -4,7 +4,8 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from operator import itemgetter
+from operator import attrgetter
+from typing import NamedTuple
 
 import msgspec
 
@@ -28,8 +29,47 @@ MEMORY_FULL = "collector_full"
 _COLUMN = {outcome: index for index, outcome in enumerate(OUTCOMES)}
 _ROW_OVERHEAD_BYTES = 200
 
-FeedRow = tuple[int, float, bytes]
-FailureRow = tuple[float, str, str, str, float, bool, bytes]
+
+class FeedRow(NamedTuple):
+    """A feed entry; ``body`` is its compressed JSON."""
+
+    cursor: int
+    received_at: float
+    body: bytes
+
+
+class FailureRow(NamedTuple):
+    """A failed attempt; ``observation`` is its JSON."""
+
+    at: float
+    host: str
+    zone: str
+    vantage: str
+    received_at: float
+    recused: bool
+    observation: bytes
+
+
+class UnobservedKey(NamedTuple):
+    """The interval and the dimensions by which probes without a usable result are counted."""
+
+    start: int
+    host: str
+    zone: str
+    endpoint: str
+    connection: str
+    operation: str
+    reason: str
+
+
+class SpanKey(NamedTuple):
+    """A span of a host's health without its end, which grows."""
+
+    host: str
+    zone: str
+    since: float
+    recused: bool
+    reasons: tuple[str, ...]
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True):
@@ -63,7 +103,7 @@ class FeedTail:
 
     def select(self, after: int, limit: int) -> list[FeedRow]:
         """Return up to ``limit`` entries after a cursor."""
-        first = bisect_right(self.rows, after, key=itemgetter(0))
+        first = bisect_right(self.rows, after, key=attrgetter("cursor"))
         return self.rows[first : first + limit]
 
 
@@ -76,9 +116,9 @@ class Pending:
         self.first_at: float | None = None
         self.counts: dict[Series, dict[tuple[int, bool], list[int]]] = {}
         """Count vectors by series, then by interval and whether the host was recused."""
-        self.unobserved: Counter[tuple[int, str, str, str, str, str, str]] = Counter()
+        self.unobserved: Counter[UnobservedKey] = Counter()
         self.senders: dict[tuple[str, str], tuple[Ranges, float]] = {}
-        self.spans: dict[tuple[str, str, float, bool, tuple[str, ...]], float] = {}
+        self.spans: dict[SpanKey, float] = {}
         self.failures: list[FailureRow] = []
         self.points: dict[bytes, LastPoint] = {}
         self.cut_offs: list[CutOff] = []
@@ -102,7 +142,7 @@ class Pending:
         if record.boot is not None:
             self.senders[entry.host, record.boot] = (record.seen, record.at)
         if (span := record.span) is not None:
-            key = (entry.host, entry.zone, span.since, span.recused, span.reasons)
+            key = SpanKey(entry.host, entry.zone, span.since, span.recused, span.reasons)
             self.spans[key] = max(span.until, self.spans.get(key, span.until))
         for point in record.points:
             if point.stream not in self.points or point.at_ns > self.points[point.stream].at_ns:
@@ -110,12 +150,14 @@ class Pending:
         if entry.cut_off is not None:
             self._retract(entry.cut_off, record.retracted)
         self.feed_bytes += len(record.body) + _ROW_OVERHEAD_BYTES
-        self.feed.rows.append((entry.cursor, entry.received_at, record.body))
+        self.feed.rows.append(FeedRow(entry.cursor, entry.received_at, record.body))
 
     def add_unobserved(self, host: str, zone: str, rows: Iterable[Unobserved]) -> None:
         """Add probes without a usable result."""
         for row in rows:
-            key = (interval_of(row.at), host, zone, row.endpoint, row.connection, row.operation, row.reason)
+            key = UnobservedKey(
+                interval_of(row.at), host, zone, row.endpoint, row.connection, row.operation, row.reason
+            )
             self.unobserved[key] += row.count
 
     def _retract(self, cut_off: CutOff, readings: Iterable[Reading]) -> None:
@@ -126,9 +168,8 @@ class Pending:
             self._add_counts(replace(reading, counts={outcome: -count for outcome, count in counts.items()}), False)
             if series.level is Level.ATTEMPT:
                 cell = (series.endpoint or "", series.connection or Connection.FRESH, series.operation)
-                self.unobserved[interval_of(reading.at), series.host, series.zone, *cell, NO_UPLINK] += sum(
-                    counts.values()
-                )
+                key = UnobservedKey(interval_of(reading.at), series.host, series.zone, *cell, NO_UPLINK)
+                self.unobserved[key] += sum(counts.values())
 
     def _add_counts(self, reading: Reading, recused: bool) -> None:
         rows, key = self.counts.setdefault(reading.series, {}), (interval_of(reading.at), recused)
@@ -147,7 +188,7 @@ class Pending:
         for failure in reading.failures:
             if failure.outcome is not Outcome.SUCCESS:  # a success is listed only if it carries a warning
                 body = codec.encode(failure)
-                row = (failure.at, series.host, series.zone, series.vantage, at, recused, body)
+                row = FailureRow(failure.at, series.host, series.zone, series.vantage, at, recused, body)
                 self.failures.append(row)
                 self._failure_bytes += len(body) + _ROW_OVERHEAD_BYTES
 
@@ -155,29 +196,32 @@ class Pending:
         """Drop the oldest feed entries and every other failure; beyond the limit of rows, the oldest counts too."""
         while self.feed_bytes > FEED_BYTES_MAX and len(self.feed.rows) > 1:
             half = len(self.feed.rows) // 2
-            self.feed = FeedTail(self.feed.rows[half - 1][0], self.feed.rows[half:])
+            self.feed = FeedTail(self.feed.rows[half - 1].cursor, self.feed.rows[half:])
             self.feed_bytes = sum(len(body) + _ROW_OVERHEAD_BYTES for _, _, body in self.feed.rows)
         if self._failure_bytes > FAILURE_BYTES_MAX:
             self.failures = self.failures[::2]
-            self._failure_bytes = sum(len(row[-1]) + _ROW_OVERHEAD_BYTES for row in self.failures)
+            self._failure_bytes = sum(len(row.observation) + _ROW_OVERHEAD_BYTES for row in self.failures)
         if self._count_rows + len(self.unobserved) > ROWS_MAX:
             self._drop_older_counts()
 
     def _drop_older_counts(self) -> None:
         """Replace the rows of the older half of the intervals by one count of unobserved probes for each host."""
-        starts = sorted({key[0] for rows in self.counts.values() for key in rows} | {key[0] for key in self.unobserved})
+        starts = sorted(
+            {start for rows in self.counts.values() for start, _ in rows} | {key.start for key in self.unobserved}
+        )
         last = starts[len(starts) // 2]
         dropped: Counter[tuple[str, str]] = Counter()
-        for key in [key for key in self.unobserved if key[0] <= last]:
-            dropped[key[1], key[2]] += self.unobserved.pop(key)
+        for key in [key for key in self.unobserved if key.start <= last]:
+            dropped[key.host, key.zone] += self.unobserved.pop(key)
         for series, rows in self.counts.items():
-            for old in [old for old in rows if old[0] <= last]:
+            for old in [(start, recused) for start, recused in rows if start <= last]:
                 attempts = sum(rows.pop(old)[: len(OUTCOMES)])
                 dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
                 self._count_rows -= 1
         self.counts = {series: rows for series, rows in self.counts.items() if rows}
         for (host, zone), count in (+dropped).items():
-            self.unobserved[starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL] = count
+            key = UnobservedKey(starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL)
+            self.unobserved[key] = count
 
 
 def has_failure(entry: FeedEntry) -> bool:

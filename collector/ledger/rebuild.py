@@ -10,9 +10,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from collector.ledger import schema
 from collector.ledger.file import LedgerError, is_damage, open_for_writing
-from collector.ledger.salvage import MAGIC, has_damaged_rows, make_consistent, salvage_tables
 from fivenines_core.io.durable_files import sync_file, sync_folder
 from fivenines_core.io.read_only_database import connect_read_only
 
@@ -67,8 +65,10 @@ def find_damage(path: Path, *, thorough: bool = False) -> str:
     try:
         with contextlib.closing(connect_read_only(path)) as database:
             (message,) = database.execute(f"PRAGMA {'integrity' if thorough else 'quick'}_check(1)").fetchone()
-            if thorough and message == "ok" and has_damaged_rows(database):
-                return "a row's contents are damaged"
+            if thorough and message == "ok":
+                from collector.ledger.salvage import has_damaged_rows  # noqa: PLC0415 (only a command is thorough)
+
+                return "a row's contents are damaged" if has_damaged_rows(database) else ""
     except sqlite3.Error as error:
         if not is_damage(error):
             raise
@@ -80,11 +80,13 @@ def write_copy(path: Path, name: str, *, damaged: bool) -> Rebuilt:
     """Copy the readable rows of the ledger ``name`` into a draft. Raises :class:`LedgerError`, leaving nothing behind."""
     draft = path.with_suffix(".draft")
     try:
+        from collector.ledger.salvage import copy_rows  # noqa: PLC0415 (rarely needed; a failure is retried)
+
         _remove(draft)
         _require_space(path)
         with contextlib.closing(open_for_writing(draft)) as database:
             database.execute("PRAGMA journal_mode = MEMORY")  # a WAL would need the same space again
-            incomplete = _copy_rows(path, database, name)
+            incomplete = copy_rows(path, database, name, _COUNTS | _DETAILS)
         with draft.open("rb") as file:
             sync_file(file.fileno())
     except (sqlite3.Error, OSError) as error:
@@ -105,44 +107,6 @@ def _require_space(path: Path) -> None:
         (needed,) = database.execute(query).fetchone()
     if shutil.disk_usage(path.parent).free < needed + SPARE_BYTES:
         raise OSError(f"it needs {(needed + SPARE_BYTES) / 1e6:.0f} MB of free space")
-
-
-def _copy_rows(path: Path, database: sqlite3.Connection, name: str) -> set[str]:
-    database.execute("DELETE FROM identity")
-    unread = [table for table in (*_COUNTS, *_DETAILS) if not _copy_table(path, database, table)]
-    database.execute("BEGIN")
-    incomplete = salvage_tables(path, database, unread) if unread else set()
-    incomplete |= make_consistent(database)
-    if not database.execute("SELECT 1 FROM series UNION ALL SELECT 1 FROM identity").fetchone():
-        with path.open("rb") as file:
-            if not name and file.read(len(MAGIC)) != MAGIC:
-                raise OSError("it is not a ledger: move it away, a new one will be made")
-    if name:
-        incomplete.discard("identity")
-    database.execute(
-        "INSERT OR IGNORE INTO identity VALUES (1, coalesce(?, lower(hex(randomblob(6)))))", (name or None,)
-    )
-    database.execute("COMMIT")
-    return incomplete
-
-
-def _copy_table(path: Path, database: sqlite3.Connection, table: str) -> bool:
-    """Copy a table with SQLite; return False, having copied nothing, if it is damaged or of an older schema."""
-    try:
-        with contextlib.closing(connect_read_only(path)) as source:
-            if source.execute("PRAGMA user_version").fetchone() != (schema.VERSION,):
-                return False
-            rows = source.execute(f"SELECT * FROM {table}")  # noqa: S608
-            database.execute("BEGIN")
-            database.executemany(f"INSERT INTO {table} VALUES ({', '.join('?' * len(rows.description))})", rows)  # noqa: S608
-            database.execute("COMMIT")
-    except sqlite3.DatabaseError as error:
-        database.rollback()
-        is_unreadable = getattr(error, "sqlite_errorcode", None) in (None, sqlite3.SQLITE_IOERR_READ)
-        if not (is_damage(error) or is_unreadable or isinstance(error, sqlite3.IntegrityError)):
-            raise
-        return False
-    return True
 
 
 def replace_file(path: Path, rebuilt: Rebuilt) -> None:

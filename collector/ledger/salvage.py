@@ -10,8 +10,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from collector.ledger import columns, schema
+from collector.ledger.file import is_damage
 from collector.ledger.pages import Pages, Row
 from collector.ledger.sealing import RESTORED
+from fivenines_core.io.read_only_database import connect_read_only
 
 MAGIC = b"SQLite format 3\0"
 _DEFAULT_PAGE_BYTES = 4096
@@ -60,6 +62,45 @@ def _describe(database: sqlite3.Connection, name: str) -> _Table:
         for index, _, kind, is_required, _, is_key in info
     ]
     return _Table(name, [row[1] for row in info], types, key, has_rowid)
+
+
+def copy_rows(path: Path, database: sqlite3.Connection, name: str, tables: Collection[str]) -> set[str]:
+    """Copy ``tables`` of the ledger ``name`` from ``path``; return those that may be incomplete."""
+    database.execute("DELETE FROM identity")
+    unread = [table for table in tables if not _copy_table(path, database, table)]
+    database.execute("BEGIN")
+    incomplete = salvage_tables(path, database, unread) if unread else set()
+    incomplete |= make_consistent(database)
+    if not database.execute("SELECT 1 FROM series UNION ALL SELECT 1 FROM identity").fetchone():
+        with path.open("rb") as file:
+            if not name and file.read(len(MAGIC)) != MAGIC:
+                raise OSError("it is not a ledger: move it away, a new one will be made")
+    if name:
+        incomplete.discard("identity")
+    database.execute(
+        "INSERT OR IGNORE INTO identity VALUES (1, coalesce(?, lower(hex(randomblob(6)))))", (name or None,)
+    )
+    database.execute("COMMIT")
+    return incomplete
+
+
+def _copy_table(path: Path, database: sqlite3.Connection, table: str) -> bool:
+    """Copy a table with SQLite; return False, having copied nothing, if it is damaged or of an older schema."""
+    try:
+        with contextlib.closing(connect_read_only(path)) as source:
+            if source.execute("PRAGMA user_version").fetchone() != (schema.VERSION,):
+                return False
+            rows = source.execute(f"SELECT * FROM {table}")  # noqa: S608
+            database.execute("BEGIN")
+            database.executemany(f"INSERT INTO {table} VALUES ({', '.join('?' * len(rows.description))})", rows)  # noqa: S608
+            database.execute("COMMIT")
+    except sqlite3.DatabaseError as error:
+        database.rollback()
+        is_unreadable = getattr(error, "sqlite_errorcode", None) in (None, sqlite3.SQLITE_IOERR_READ)
+        if not (is_damage(error) or is_unreadable or isinstance(error, sqlite3.IntegrityError)):
+            raise
+        return False
+    return True
 
 
 def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[str]) -> set[str]:

@@ -12,7 +12,7 @@ from collector.ledger import schema
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.intake import Intake
-from collector.ledger.pending import Pending
+from collector.ledger.pending import Pending, UnobservedKey
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -107,4 +107,6 @@ def record_lost_time(
     for start in range(interval_of(since), math.ceil(until), INTERVAL_SECONDS):
         seconds = min(until, start + INTERVAL_SECONDS) - max(since, start)
         for cell, count in cells.items():
-            pending.unobserved[start, *cell, LOST] += max(1, math.ceil(count * seconds / observed_seconds))
+            pending.unobserved[UnobservedKey(start, *cell, LOST)] += max(
+                1, math.ceil(count * seconds / observed_seconds)
+            )

@@ -64,7 +64,7 @@ class LedgerWriterStatus(WriterStatus):
     received_at: float = 0.0
     issued: int = 0
     """The highest cursor that a reader may have seen; above ``newest`` if entries were lost."""
-    on_stored: Callable[[Submission, float], None] = field(default=lambda _submission, _received_at: None)
+    on_stored: list[Callable[[Submission, float], None]] = field(default_factory=list)
     """Called on the loop for each submission that is accepted for the first time, with the feed's newest time."""
 
 
@@ -83,6 +83,11 @@ class LedgerWriter:
         self._thread = WriteThread[_LedgerJob](
             "ledger", self.status, self._run_jobs, group_max=GROUP_MAX, bytes_max=WAITING_BYTES_MAX
         )
+
+    @property
+    def commits(self) -> int:
+        """The number of transactions so far. While it stays the same, so does the file."""
+        return self._ledger.commits
 
     async def submit(self, submission: LedgerInput, *, size: int = 0, relaxed: bool = False) -> WriteResult:
         """Store a submission; ``size`` is its bytes, which count towards the queue limit.
@@ -195,7 +200,8 @@ class LedgerWriter:
         for job, result in zip(jobs, results, strict=True):
             if isinstance(result, Stored) and job.submission is not None:
                 submission = job.submission.batch if isinstance(job.submission, CustomerSubmission) else job.submission
-                self.status.on_stored(result.batch or submission, self.status.received_at)
+                for listener in self.status.on_stored:
+                    listener(result.batch or submission, self.status.received_at)
         self._thread.resolve(jobs, results, lambda error: not isinstance(error, RejectedError))
         if seconds is not None:
             self.status.on_commit(seconds, len(jobs))

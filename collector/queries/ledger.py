@@ -21,13 +21,18 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import msgspec
 import numpy as np
 
-from collector.history.layout import choose_rollup
-from collector.history.manifest import HistoryUnavailable, ManifestError
 from collector.ledger import columns, rollup
-from collector.ledger.availability import Availability, combine_partial_counts, compute_partial_counts
+from collector.ledger.availability import Availability, choose_rollup, combine_partial_counts, compute_partial_counts
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion, find_excluded_ids, flag_excluded, select_in_force
-from collector.ledger.file import database_path, is_damage, is_disk_failure, read_ledger_name, read_series
+from collector.ledger.file import (
+    HistoryUnavailable,
+    database_path,
+    is_damage,
+    is_disk_failure,
+    read_ledger_name,
+    read_series,
+)
 from collector.ledger.pending import FeedTail
 from collector.ledger.renamed import stored_filters, under_all_names, under_current_names
 from collector.ledger.rollup import SeriesGrouping
@@ -134,7 +139,7 @@ class LedgerReader:
         except sqlite3.DatabaseError as error:
             if (
                 tail.rows
-                and tail.rows[-1][1] - tail.rows[0][1] > REPAIR_WAIT_SECONDS
+                and tail.rows[-1].received_at - tail.rows[0].received_at > REPAIR_WAIT_SECONDS
                 and (is_damage(error) or is_disk_failure(error))
             ):
                 return None, []
@@ -371,6 +376,8 @@ class LedgerReader:
     def _load_history(self, database: sqlite3.Connection, first: float, end: float) -> "History | None":
         """Return the history with its manifests loaded; raises :class:`HistoryUnavailable` if needed but unreadable."""
         if self._history is not None:
+            from collector.history.manifest import ManifestError  # noqa: PLC0415 (loaded with the history)
+
             try:
                 self._history.ensure_loaded()
             except (HistoryUnavailable, ManifestError) as error:

@@ -15,6 +15,7 @@ import aiohttp
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget
 from collector.ingest.metrics import Metrics
+from collector.ingest.scrape_troubles import server_component
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.scrape.deltas import ScrapeGaps
@@ -88,8 +89,6 @@ class Scraper:
 
     async def run(self) -> None:
         """Scrape until cancelled."""
-        self._clear_removed_targets()
-        self._unreadable.clear_removed()
         if not self._servers:
             return
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
@@ -105,13 +104,6 @@ class Scraper:
                 phase = self._config.scrape_interval_seconds * i / len(self._servers)
                 group.create_task(self._scrape_periodically(server, session, phase))
             group.create_task(self._report_periodically())
-
-    def _clear_removed_targets(self) -> None:
-        """End the troubles of targets that a reload has removed, as when an address is replaced by its replicas'."""
-        configured = {_component(server.target) for server in self._servers}
-        for trouble in TROUBLES.reports():
-            if trouble.kind is TroubleKind.REPLICAS_INDISTINCT and trouble.component not in configured:
-                TROUBLES.clear(trouble.kind, trouble.component)
 
     async def _scrape_periodically(self, server: ScrapedServer, session: aiohttp.ClientSession, phase: float) -> None:
         loop = asyncio.get_running_loop()
@@ -135,9 +127,9 @@ class Scraper:
         if result.problem:
             self._gaps.record(target, result.problem, at)
         if result.problem == INDISTINCT:
-            TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, _component(target), result.detail)
+            TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, server_component(target), result.detail)
         elif not result.problem and target.role == "server":
-            TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, _component(target))
+            TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, server_component(target))
         if result.warning and (target.name, result.warning) not in self._warnings:
             self._warnings.add((target.name, result.warning))
             logger.warning("server %s: %s", target.name, result.warning)
@@ -216,8 +208,3 @@ class Scraper:
         for zone, unobserved in self._gaps.pending():
             await self._writer.submit(ScrapeSubmission(zone=zone, unobserved=unobserved))
             self._gaps.mark_stored(zone, unobserved)
-
-
-def _component(target: ScrapeTarget) -> str:
-    """Return the name under which a target's troubles are reported."""
-    return f"server {target.name}"

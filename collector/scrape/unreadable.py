@@ -29,10 +29,3 @@ class UnreadableServices:
         elif now - self._failing_since.setdefault(service, now) >= UNREADABLE_SECONDS:
             detail = f"{target}: {problem.replace('_', ' ')}"  # not the error's text, which may hold a secret URL
             self._board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), detail)
-
-    def clear_removed(self) -> None:
-        """End the troubles of services whose counters a reload has removed."""
-        configured = set(map(service_component, self._services.values()))
-        for trouble in self._board.reports():
-            if trouble.kind is TroubleKind.COUNTERS_UNREADABLE and trouble.component not in configured:
-                self._board.clear(trouble.kind, trouble.component)

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cfa.engine import snapshots
-from collector.audit.verify import verify
 from collector.history.store import open_store
 from collector.ledger import schema
 from collector.ledger.file import database_path, read_ledger_name
+from collector.verify import verify
 from fivenines.backup.archive import Progress, unpack
 from fivenines.backup.manifest import COLLECTOR, HISTORY, InvalidArchive, Manifest
 from fivenines.backup.snapshot import is_database

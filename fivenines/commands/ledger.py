@@ -75,7 +75,7 @@ def verify_(
 
     Example: fivenines ledger verify --data-dir .fivenines/collector --json
     """
-    from collector.audit.verify import verify  # noqa: PLC0415
+    from collector.verify import verify  # noqa: PLC0415
 
     settings = load_effective_config(config)
     collector = settings.collector

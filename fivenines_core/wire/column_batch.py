@@ -3,8 +3,8 @@
 A *series* is one combination of dimensions, such as table, operation and zone. To avoid repeating those strings, a
 sender gives each series a number. It first sends a :class:`Names` frame: "series 7 is writes to the table orders".
 After that it sends only :class:`Counts` frames: "in this second, series 7 had 120 more successes". The collector
-receives both at ``POST /v1/counters``. It passes the counts on to the alarm engine as :class:`Told` frames, in an
-ordered log called the counter feed.
+receives both at ``POST /v1/counters``. It passes the counts on to the alarm engine as :class:`FeedHeader` frames,
+in an ordered log called the counter feed.
 
 **Layout.** A frame is ``magic "5NC1", u32 header length, u64 frame length``, a msgpack header, and arrays. All integers
 are little-endian. Each array is padded with zeros to a multiple of 8 bytes. The header determines the arrays:
@@ -15,8 +15,8 @@ are little-endian. Each array is padded with zeros to a multiple of 8 bytes. The
 * :class:`Names` has ``u32[count]`` series numbers (omitted if ``first`` is given). Then each :class:`Column` has
   ``u16[distinct]`` text lengths in bytes and the concatenated UTF-8 texts. Unless the column is ``constant``,
   ``u32[count]`` codes follow, one per series: 0 is None, and ``k`` is the k-th text.
-* :class:`Told` is laid out like :class:`Counts`, but uses the collector's series numbers, which are the same for all
-  senders.
+* :class:`FeedHeader` is laid out like :class:`Counts`, but uses the collector's series numbers, which are the same
+  for all senders.
 
 **Increments, not totals.** A sender counts what is new since its last batch. It numbers its batches 1, 2, 3, … and
 resends each until it is acknowledged. So every event is counted exactly once, in the interval in which it happened. A
@@ -120,7 +120,7 @@ class Names(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     columns: tuple[Column, ...] = ()
 
 
-class Told(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="told"):
+class FeedHeader(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="told"):
     """The header of a batch that the collector has accepted, as the alarm engine reads it from the counter feed.
 
     ``cursor`` is the entry's position in the feed, and always grows. ``received_at`` is the collector's UTC time, and
@@ -138,7 +138,7 @@ class Told(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     dropped: int = 0
 
 
-Header = Counts | Names | Told
+Header = Counts | Names | FeedHeader
 _DECODER = msgspec.msgpack.Decoder(Header)
 _ENCODER = msgspec.msgpack.Encoder()
 H = TypeVar("H", bound=Header)
@@ -299,12 +299,12 @@ def decode(data: bytes | bytearray | memoryview, at: int = 0) -> Frame:
     return frame
 
 
-def decode_told(data: bytes) -> Iterator[tuple[Told, tuple[Increments, ...]]]:
+def decode_counter_feed(data: bytes) -> Iterator[tuple[FeedHeader, tuple[Increments, ...]]]:
     """Yield the entries in a response of ``GET /v1/counters/feed``, oldest first. Raises :class:`FrameError`."""
     at = 0
     while at < len(data):
         frame = decode(data, at)
-        if not isinstance(frame.header, Told):
+        if not isinstance(frame.header, FeedHeader):
             raise FrameError(f"byte {at}: not an entry of a feed")
         yield frame.header, frame.increments
         at = frame.end
@@ -318,7 +318,7 @@ def _read_numbers(cursor: _Cursor, count: int, first: int | None) -> Numbers:
     return np.arange(first, first + count, dtype=_U4)
 
 
-def _read_increments(header: Counts | Told, cursor: _Cursor) -> Frame:
+def _read_increments(header: Counts | FeedHeader, cursor: _Cursor) -> Frame:
     increments = []
     for section in header.sections:
         if section.place not in PLACES or section.width not in _DTYPES:

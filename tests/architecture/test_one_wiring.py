@@ -12,7 +12,7 @@ BUILT_BY = {
     "Outbox": "cfa.process.build",
     "Hub": "cluster.process.build",
     "Ledger": "collector.process.build",
-    "Scraper": "collector.process.build",
+    "Scraper": "collector.process._build_scraping",
     "StorageNode": "cluster.process.build",
 }
 """Classes that the simulation gets from the named function, and never makes by itself."""

@@ -15,7 +15,7 @@ from cluster.node.healer import HealingMetrics
 from cluster.scrub.metrics import ScrubMetrics
 from collector.config import CollectorConfig
 from collector.export.metrics import RemoteWriteMetrics
-from collector.export.totals import OTHER, ExportTotals
+from collector.ledger.running_totals import OTHER, ExportTotals
 from dashboards.console.metrics import ConsoleMetrics
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading

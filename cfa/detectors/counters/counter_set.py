@@ -30,7 +30,7 @@ from cfa.detectors.counters.table_index import VANTAGES, TableIndex
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import KIND_OF
-from fivenines_core.wire.column_batch import Frame, Increments, Told
+from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
 
 SERVICE_ROWS = 2 * len(VANTAGES)
 """The number of service-wide roll-up rows: reads and writes for each vantage. Two rows per group follow them."""
@@ -129,7 +129,7 @@ class CounterSet:
         """Return whether a tick must run before an entry received at this time is counted."""
         return self.at is not None and int(received_at) // TICK_SECONDS * TICK_SECONDS > self.at
 
-    def ingest(self, header: Told, increments: Sequence[Increments]) -> None:
+    def ingest(self, header: FeedHeader, increments: Sequence[Increments]) -> None:
         """Add a bulk feed entry's counts, unless its cursor shows that it was already counted."""
         if header.cursor <= self.cursor:
             return

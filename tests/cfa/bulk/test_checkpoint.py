@@ -9,10 +9,10 @@ from cfa.bulk import checkpoint
 from cfa.bulk.checkpoint import MANIFEST, CheckpointFolder
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.statistics.objective import Objective
-from fivenines_core.wire.column_batch import Increments, Told
+from fivenines_core.wire.column_batch import FeedHeader, Increments
 from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
 
-Entry = tuple[Told, tuple[Increments, ...]]
+Entry = tuple[FeedHeader, tuple[Increments, ...]]
 PATTERN = r"^(\w)"
 
 

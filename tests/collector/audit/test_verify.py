@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
-from collector.audit.verify import verify
 from collector.history.store import open_store
 from collector.ledger import columns
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import database_path
+from collector.verify import verify
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.sealing_world import World, fill
 

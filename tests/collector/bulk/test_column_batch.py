@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from collector.bulk import admission
 from collector.bulk.admission import Admission
 from collector.bulk.rejections import BulkRejectedError
-from fivenines_core.wire.column_batch import FrameError, Told, decode, decode_told, encode_names
+from fivenines_core.wire.column_batch import FeedHeader, FrameError, decode, decode_counter_feed, encode_names
 from tests.collector.bulk.frames import NOW, counts, names
 
 
@@ -70,11 +70,11 @@ def test_what_a_frame_claims_is_not_allocated() -> None:
 def test_a_feed_is_frames_of_its_own_kind() -> None:
     """A batch is no entry of a feed, and an entry is no batch."""
     with pytest.raises(FrameError):
-        list(decode_told(counts("az1-a", 1, NOW, {})))
+        list(decode_counter_feed(counts("az1-a", 1, NOW, {})))
     some = Admission()
     body = counts("az1-a", 1, NOW, {})
     taken = some.admit(admission.read(body), body, at=NOW)
     assert isinstance(taken, admission.AcceptedFrame)
-    assert isinstance(decode(taken.record).header, Told)
+    assert isinstance(decode(taken.record).header, FeedHeader)
     with pytest.raises(BulkRejectedError):
         admission.read(taken.record)

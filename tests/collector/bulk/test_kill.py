@@ -12,7 +12,7 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
-from fivenines_core.wire.column_batch import decode_told
+from fivenines_core.wire.column_batch import decode_counter_feed
 from fivenines_core.wire.interval import interval_of
 from tests.collector.bulk.frames import counts, expected, names, open_store, totals
 from tests.collector.child_process import process
@@ -103,7 +103,7 @@ async def in_feed(client: Client) -> dict[str, list[int]]:
             if answer.status == 204:
                 return seen
             assert answer.status == 200, await answer.text()
-            for entry, _ in decode_told(await answer.read()):
+            for entry, _ in decode_counter_feed(await answer.read()):
                 assert entry.cursor > cursor
                 cursor = entry.cursor
                 seen[entry.host].append(entry.sequence)

@@ -21,7 +21,7 @@ from fivenines_core.wire.column_batch import (
     Increments,
     Names,
     decode,
-    decode_told,
+    decode_counter_feed,
     encode,
     sections_of,
 )
@@ -63,7 +63,7 @@ async def test_counters_go_in_once_and_come_out_of_feed_and_intervals(client: Cl
     assert await post(client, body) == (200, {"status": "accepted"})
     assert await post(client, body) == (200, {"status": "duplicate"})
     _, data = await frames(client, "/v1/counters/feed?after=0")
-    ((entry, increments),) = decode_told(data)
+    ((entry, increments),) = decode_counter_feed(data)
     assert (entry.cursor, entry.host, entry.sequence, entry.at) == (1, HOST, 1, at)
     assert [(i.place, i.numbers.tolist(), i.values.tolist()) for i in increments] == [
         ("success", [0, 3], [5, 7]),
@@ -180,7 +180,7 @@ async def test_a_waiting_reader_is_woken_and_a_foreign_cursor_is_gone(client: Cl
     await post(client, counts(HOST, 1, now(), {"success": {0: 1}}))
     async with asyncio.timeout(5):
         _, data = await waiting
-    assert [entry.cursor for entry, _ in decode_told(data)] == [1]
+    assert [entry.cursor for entry, _ in decode_counter_feed(data)] == [1]
     assert await frames(client, "/v1/counters/feed?after=1") == (204, b"")
     status, told = await client.get("/v1/counters/feed?after=99")
     assert (status, told["oldest"]) == (410, 1)
@@ -213,7 +213,7 @@ async def test_an_interval_that_is_over_is_sealed_beside_the_requests(
         await post(client, counts(HOST, 2, start + 8, {"success": {0: 1}}))
         assert await version(client, 2) == {"success": 6}
         _, data = await frames(client, "/v1/counters/feed?after=0")
-        assert [entry.cursor for entry, _ in decode_told(data)] == [1, 2]
+        assert [entry.cursor for entry, _ in decode_counter_feed(data)] == [1, 2]
 
 
 async def test_a_full_disk_is_told_and_nothing_of_it_counts(client: Client) -> None:

@@ -23,9 +23,9 @@ def outlet() -> Outlet:
 @pytest.fixture
 async def url(outlet: Outlet) -> AsyncIterator[str]:
     reception = ReceiverContext.of(CustomersConfig(), CollectorRegistry())
-    receivers = MetricReceivers(reception, outlet)  # type: ignore[arg-type]
+    receivers = MetricReceivers(reception, outlet, started_at=time.time())  # type: ignore[arg-type]
     application = web.Application()
-    receivers.add_routes(application.router)
+    application.router.add_post("/v1/otlp/v1/metrics", receivers.handle_otlp)
     runner = web.AppRunner(application)
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()

@@ -1,6 +1,6 @@
 """Counters are exported at zero in advance, so that Prometheus sees the first failures as an increase."""
 
-from collector.export.page import TotalsCollector
+from collector.api.totals_page import TotalsCollector
 from tests.cfa.shell_world import entry
 
 

@@ -9,9 +9,9 @@ import pytest
 
 from collector.audit.report import Audit
 from collector.history.audit import audit_history
-from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
 from collector.history.store import open_store
+from collector.ledger.file import HistoryUnavailable
 from tests.collector.history.history_samples import DAY, Written
 from tests.collector.history.totals import expected, said
 from tests.s3_server import s3_server

@@ -10,15 +10,15 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from collector.api import backlogs
+from collector.api.totals_page import TotalsCollector
 from collector.config import CollectorConfig
-from collector.export.page import TotalsCollector
-from collector.export.totals import ExportTotals
 from collector.ingest.batch import Duplicate, RejectedError, RejectionReason
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Stored
 from collector.ledger import housekeeping
 from collector.ledger.ledger import Ledger
 from collector.ledger.pacing import MANY_HOSTS, WAIT_SECONDS, CommitPacer
+from collector.ledger.running_totals import ExportTotals
 from collector.ledger.write_thread import WriterStatus, WriteThread
 from collector.ledger.writer import LedgerWriter
 from fivenines_core.wire.observation import Outcome

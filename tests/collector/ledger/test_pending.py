@@ -7,13 +7,13 @@ import time
 
 import pytest
 
-from collector.audit.verify import verify
 from collector.ingest.batch import Duplicate
 from collector.ingest.submission import Stored
 from collector.ledger import journal, pending, schema, upkeep
 from collector.ledger.file import LedgerError
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
+from collector.verify import verify
 from fivenines_core.wire.observation import Outcome
 from tests.collector.ledger.ledger_samples import START, kill, no_writes, query, stored_counts, success
 from tests.collector.samples import make_batch, running

@@ -12,13 +12,13 @@ from functools import partial
 import pytest
 from typer.testing import CliRunner
 
-from collector.audit.verify import verify
-from collector.ledger import rebuild, thinning, upkeep
+from collector.ledger import rebuild, salvage, schema, thinning, upkeep
 from collector.ledger.file import database_path
 from collector.ledger.housekeeping import thin_failures
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
+from collector.verify import verify
 from fivenines.commands.ledger import ledger as commands
 from fivenines.commands.ledger_offline import repair_offline
 from fivenines_core.io.troubles import TROUBLES
@@ -111,8 +111,8 @@ def test_commits_in_the_write_ahead_log_are_salvaged(tmp_path):
         ledger.apply([success(1)], at=START)
         folder = shutil.copytree(tmp_path / "live", tmp_path / "copy")
     with contextlib.closing(sqlite3.connect(":memory:")) as database:
-        database.executescript(";".join(rebuild.schema.TABLES))
-        assert rebuild.salvage_tables(database_path(folder), database, ["running"]) == set()
+        database.executescript(";".join(schema.TABLES))
+        assert salvage.salvage_tables(database_path(folder), database, ["running"]) == set()
         assert database.execute("SELECT n0 FROM running").fetchall() == [(1,)]
 
 

@@ -15,12 +15,11 @@ import pytest
 
 from collector.history import bookkeeping, retention
 from collector.history.footers import FooterCache
-from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
 from collector.history.retention import open_history
 from collector.history.store import open_store
 from collector.ledger.exclusion import Exclusion
-from collector.ledger.file import database_path
+from collector.ledger.file import HistoryUnavailable, database_path
 from collector.ledger.housekeeping import delete_expired
 from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.observation import Outcome

@@ -7,7 +7,16 @@ import numpy as np
 
 from collector.bulk.admission import AcceptedFrame, Admission, read
 from collector.bulk.dictionary import DIMENSIONS, split_keys
-from fivenines_core.wire.column_batch import Counts, Frame, Increments, Told, decode, encode, encode_names, sections_of
+from fivenines_core.wire.column_batch import (
+    Counts,
+    FeedHeader,
+    Frame,
+    Increments,
+    decode,
+    encode,
+    encode_names,
+    sections_of,
+)
 
 BEGIN = 1_795_000_200
 OPERATIONS = ("strong_read", "write")
@@ -49,7 +58,7 @@ class Feeding:
 
     def entry(
         self, received_at: float, counts: Mapping[str, Mapping[int, int]], at: int | None = None
-    ) -> tuple[Told, tuple[Increments, ...]]:
+    ) -> tuple[FeedHeader, tuple[Increments, ...]]:
         """An accepted batch: by place, increments by series number."""
         increments = [
             Increments(place, np.array(sorted(some), np.uint32), np.array([some[n] for n in sorted(some)], np.uint32))
@@ -59,7 +68,7 @@ class Feeding:
 
     def dense_entry(
         self, received_at: float, increments: list[Increments], at: int | None = None
-    ) -> tuple[Told, tuple[Increments, ...]]:
+    ) -> tuple[FeedHeader, tuple[Increments, ...]]:
         """The same of arrays."""
         self._sequence += 1
         sections, arrays = sections_of(increments)
@@ -75,4 +84,4 @@ class Feeding:
         body = encode(header, arrays)
         taken = cast("AcceptedFrame", self.admission.admit(read(body), body, at=received_at))
         frame = decode(taken.record)
-        return cast("Told", frame.header), frame.increments
+        return cast("FeedHeader", frame.header), frame.increments

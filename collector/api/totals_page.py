@@ -13,8 +13,17 @@ from collections.abc import Iterator
 from prometheus_client.core import CounterMetricFamily, Exemplar, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from collector.export.totals import BOUNDS, CELL_LABELS, MISSED, MISSED_LABELS, NAMES, Cell, ExportTotals, cell_of
 from collector.ingest.submission import ScrapeSubmission, Submission
+from collector.ledger.running_totals import (
+    BOUNDS,
+    CELL_LABELS,
+    MISSED,
+    MISSED_LABELS,
+    NAMES,
+    Cell,
+    ExportTotals,
+    cell_of,
+)
 from fivenines_core.model.subject import is_recused
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Outcome, Vantage
