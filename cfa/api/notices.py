@@ -2,24 +2,16 @@
 
 import secrets
 
-import msgspec
 from aiohttp import web
 
 from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.service_routes import ServicesApi
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.wire.api.requests import NoticeBody
 from fivenines_core.wire.notice import Notice
 
 MAX_NOTICES = 20
-
-
-class NoticeBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The request body for a new notice."""
-
-    by: str
-    text: str
-    services: tuple[str, ...] = ()
 
 
 class NoticeApi:

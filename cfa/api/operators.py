@@ -8,23 +8,21 @@ import secrets
 import time
 from collections import deque
 from dataclasses import asdict, replace
-from typing import Annotated, Any
+from typing import Any
 
-import msgspec
 from aiohttp import web
 
 from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.followers import needs_under
-from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute, MuteKind, exact_services
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.time_zones import canonical_time_zone
-from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.api.requests import IncidentActionBody, MuteBody
 
 MAX_ACTIONS_PER_MINUTE = 120
 STATUS_BY_REASON = {
@@ -37,33 +35,6 @@ STATUS_BY_REASON = {
     "bad_value": 422,
     "catching_up": 503,
 }
-
-
-class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The request body of an action on an incident."""
-
-    by: str
-    text: str = ""
-    services: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)] = ()
-
-
-class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent."""
-
-    by: str
-    scope: dict[str, str] = {}
-    ends_at: float | None = None
-    for_seconds: float | None = None
-    starts_at: float | None = None
-    operations: tuple[str, ...] = ()
-    severity: Severity = "page"
-    comment: str = ""
-    exclude: bool = False
-    exclusion: int | None = None
-    id: str | None = None
-    repeat: Repeat | None = None
-    time_zone: str | None = None
-    public_message: str = ""
 
 
 class OperatorApi:

@@ -3,6 +3,7 @@
 Also holds the middleware for access control and load shedding. The API is described in ``docs/reference/api.md``.
 """
 
+import asyncio
 import dataclasses
 import logging
 import ssl
@@ -19,7 +20,6 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 from cfa.api.by_location import ByLocationApi
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.location_metrics import location_metrics
-from cfa.api.locations import LocationsApi
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.notices import NoticeApi
 from cfa.api.operators import OperatorApi
@@ -90,7 +90,8 @@ class Api:
         app.router.add_get("/v1/incidents", self.incidents)
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
-        app.router.add_get("/v1/locations", LocationsApi(self._engine).get)
+        app.router.add_get("/v1/locations", self.locations)
+        app.router.add_get("/v1/openapi.json", _openapi)
         self.services.add_routes(app.router)
         self._people.add_routes(app.router)
         self.operators.add_routes(app.router)
@@ -182,6 +183,10 @@ class Api:
             **self._internal_status(),
         }
 
+    async def locations(self, _: web.Request) -> web.Response:
+        """Serve ``GET /v1/locations``."""
+        return json_response(self._engine.evaluator.locations(self._engine.now()))
+
     async def availability(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/availability?scope=KIND``."""
         rows = self.current_status()["availability"]
@@ -258,6 +263,12 @@ class Api:
             location_metrics(self._engine.evaluator.locations(self._engine.now()), figures),
         )
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
+
+
+async def _openapi(_: web.Request) -> web.Response:
+    from cfa.openapi.description import describe  # noqa: PLC0415 -- most engines are never asked
+
+    return json_response(await asyncio.to_thread(describe))
 
 
 def _error_response(status: int, reason: str) -> web.Response:

@@ -21,7 +21,8 @@ from cfa.state.database import StateStore
 from cfa.state.people_rows import LINK_SECONDS
 from fivenines_core.io.access import READ_METHODS, AccessPolicy
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
-from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, Role, SignIn, User
+from fivenines_core.wire.api.requests import NewUser
+from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, SignIn, User
 
 OWN_PROOF_PATHS = ("/v1/sign-in", "/v1/session", "/v1/acknowledge")
 """These routes check a link or a session themselves."""
@@ -31,11 +32,6 @@ _LINK_PROBLEMS = {
     "used": (410, "This sign-in link has been used already"),
     "expired": (410, "This sign-in link has expired"),
 }
-
-
-class _NewUser(msgspec.Struct, forbid_unknown_fields=True):
-    name: str
-    role: Role | None = None
 
 
 class _Author(msgspec.Struct):
@@ -92,7 +88,7 @@ class PeopleApi:
         return json_response({"users": await self._store.run(self._store.users)})
 
     async def _add_user(self, request: web.Request) -> web.Response:
-        body, now = await json_body(request, _NewUser), self._engine.now()
+        body, now = await json_body(request, NewUser), self._engine.now()
         name = body.name.strip()
         if not (name.strip(".") and name.isprintable() and len(name) <= MAX_AUTHOR_CHARACTERS):
             raise RequestRejected(422, "bad_value", f"a name has 1 to {MAX_AUTHOR_CHARACTERS} printable characters")

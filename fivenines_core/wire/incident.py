@@ -241,6 +241,9 @@ class IncidentRecord:
     Times are UTC epoch seconds on the collector's clock, except ``first_failure_at``, which is when the failed request
     was meant to be sent. In a reopened incident, times and statistics describe the current episode.
 
+    * ``severity``: the highest that it has reached.
+    * ``paged_at``: when people were last paged.
+    * ``acknowledged_at``, ``acknowledged_by``: set once the acknowledgement covers every failing service.
     * ``category``: ``latency`` means slow responses, ``durability`` that stored data is at risk but nobody is affected
       yet, and ``fire_drill`` a test.
     * ``fates``: the failed requests, counted by what the routers reported about them.

@@ -1,0 +1,50 @@
+"""The bodies of operators' requests (pure)."""
+
+from typing import Annotated, Literal
+
+import msgspec
+
+from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.people import Role
+
+
+class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request body of an action on an incident."""
+
+    by: str
+    text: str = ""
+    services: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)] = ()
+
+
+class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent."""
+
+    by: str
+    scope: dict[str, str] = {}
+    ends_at: float | None = None
+    for_seconds: float | None = None
+    starts_at: float | None = None
+    operations: tuple[str, ...] = ()
+    severity: Severity = "page"
+    comment: str = ""
+    exclude: bool = False
+    exclusion: int | None = None
+    id: str | None = None
+    repeat: Literal["daily", "weekdays", "weekly"] | None = None
+    time_zone: str | None = None
+    public_message: str = ""
+
+
+class NoticeBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request body for a new notice."""
+
+    by: str
+    text: str
+    services: tuple[str, ...] = ()
+
+
+class NewUser(msgspec.Struct, forbid_unknown_fields=True):
+    """The request body for a sign-in link, which adds the user if need be."""
+
+    name: str
+    role: Role | None = None

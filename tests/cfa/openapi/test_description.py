@@ -1,0 +1,71 @@
+"""The description names the engine's routes, fits its responses, and is in the manual."""
+
+from contextlib import asynccontextmanager
+
+from aiohttp.test_utils import TestClient, TestServer
+from jsonschema import Draft202012Validator
+
+from cfa.delivery.build import build_destinations
+from cfa.openapi.description import JSON
+from cfa.openapi.routes import ROUTES
+from cfa.process import Ports, build
+from cfa.standby.pair import PairMember
+from cfa.state.database import StateStore
+from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.openapi import reference
+from tests.dashboards.real_engine import Quiet
+
+TOKEN = "a-token-of-twenty-chars"
+
+
+@asynccontextmanager
+async def engine_of(story: Story, folder):
+    async def collectors(*_):
+        return Quiet()
+
+    ports = Ports(
+        collectors=collectors,
+        destinations=build_destinations,
+        troubles=lambda *_: {},
+        evaluator_class=lambda _: story.evaluator,
+        clock=lambda: story.evaluator.at,
+    )
+    config = story.config.cfa.model_copy(update={"data_dir": folder, "operator_token_file": None})
+    with StateStore(folder / "state.db") as store:
+        async with build(config, store, ports) as built:
+            yield built
+
+
+async def test_it_names_exactly_the_engines_routes(tmp_path) -> None:
+    async with engine_of(Story({"shop": {}}), tmp_path) as built:
+        object.__new__(PairMember).add_routes(built.app.router)
+        served = [f"{r.method} {r.resource.canonical}" for r in built.app.router.routes() if r.method != "HEAD"]
+    assert sorted(route.request for route in ROUTES) == sorted(served)
+
+
+def test_the_reference_page_is_current() -> None:
+    assert reference.PAGE.read_text() == reference.current_page(), "run: python -m tests.cfa.openapi.reference"
+
+
+async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None:
+    story = Story({"shop": {"page_after": "3s"}, "backup": {"heartbeat": {"every": "1h", "token": TOKEN}}})
+    story.run(5)
+    story.run(10, down("shop"))
+    story.maintain("backup", 60)
+    values = {"id": story.evaluator.incidents()[0].id, "name": "shop"}
+    need_other_processes = ("/v1/history", "/v1/by-location", "/v1/status-page", "/v1/changes")
+    async with engine_of(story, tmp_path) as built, TestClient(TestServer(built.app)) as client:
+        description = await (await client.get("/v1/openapi.json")).json()
+        for schema in description["components"]["schemas"].values():
+            schema["additionalProperties"] = False
+        for path, operations in description["paths"].items():
+            content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
+            schema = content.get(JSON, {}).get("schema", {})
+            if "$ref" in schema and path not in need_other_processes:
+                response = await client.get(
+                    path.format(**values), params={"version": "1"} | {"service": "shop"} if path == "/v1/gate" else {}
+                )
+                validator = Draft202012Validator(schema | {"components": description["components"]})
+                assert [
+                    f"{path} {e.json_path}: {e.message}" for e in validator.iter_errors(await response.json())
+                ] == []
