@@ -171,7 +171,7 @@ class ServiceBoard:
             bad=bad,
             availability=availability(good, bad),
             **self._budget_fields(number),
-            slow_ms=slow and slow.limit_ms,
+            slow_ms=slow.limit_ms if slow else None,
             counters=windows_view(self._request_counts[:, number])["30d"] if has_both else None,
             pending_seconds=status.down_seconds if status and is_pending else None,
             page_after_seconds=wait,

@@ -130,7 +130,7 @@ def with_recovery(incident: Incident, services: Mapping[str, Service]) -> Incide
 
 def services_of(incident: Incident) -> list[str]:
     """Return the names of the incident's services."""
-    return incident.services or ([incident.scope["service"]] if "service" in incident.scope else [])
+    return list(incident.services) or ([incident.scope["service"]] if "service" in incident.scope else [])
 
 
 def graphed_services(incident: Incident) -> list[str]:

@@ -4,7 +4,7 @@ A scope is the thing that is measured or failing, such as a zone or a table. Per
 is never shown as 100 %. A ``zone`` argument is the IANA name of the time zone to show times in.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
@@ -209,7 +209,7 @@ def plural(count: int, singular: str, plural_form: str | None = None) -> str:
     return f"{whole(count)} {singular if count == 1 else plural_form or singular + 's'}"
 
 
-def listing(names: list[str]) -> str:
+def listing(names: Sequence[str]) -> str:
     """Join names as ``a, b and c``, or return a dash if there are none."""
     return formatting.join_names(names) if names else NOTHING
 

@@ -7,6 +7,7 @@ adding a silence.
 import contextlib
 import http.client
 import json
+import ssl
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -47,7 +48,10 @@ class AlarmEngineClient:
         self._base_url = (base_url if "://" in base_url else f"http://{base_url}").rstrip("/")
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._timeout_seconds = timeout_seconds
-        tls = verifying_context(None) if self._base_url.startswith("https:") else None
+        # Without a context, urllib would load the system's certificates even for plain HTTP.
+        tls = (
+            verifying_context(None) if self._base_url.startswith("https:") else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        )
         self._opener = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls)
         )

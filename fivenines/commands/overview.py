@@ -141,7 +141,7 @@ def _table(rows: list[Service], response: Services | ServiceDetail, width: int) 
 
 def _uptime_lines(row: Service) -> Iterator[Text]:
     """Yield the verdict with the allowance, and the downtime that planned work took out."""
-    if row.uptime is None or row.uptime_verdict is None or row.objective is None:
+    if row.uptime is None or row.uptime_verdict is None:
         return
     verdict = row.uptime_verdict.replace("not_enough_watched", f"watched for only {duration(row.watched_seconds)}")
     allowed = duration(row.downtime_allowed_seconds or 0.0)

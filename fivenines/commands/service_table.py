@@ -53,7 +53,7 @@ def _state(service: Service, at: float) -> str:
 
 
 def _figures(service: Service, at: float) -> dict[str, str]:
-    cells = {"ratio": "–", "objective": f"{(service.objective or 0.0) * 100:.10g} %", "down": "–", "budget": "–"}
+    cells = {"ratio": "–", "objective": f"{service.objective * 100:.10g} %", "down": "–", "budget": "–"}
     if not service.has_uptime:
         remaining = service.budget_left
         budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)

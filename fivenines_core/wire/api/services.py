@@ -146,7 +146,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     is_unprobed: bool = False
     incidents: list[ServiceIncident] = []
     source: str | None = None
-    objective: float | None = None
+    objective: float = 0.0
     has_uptime: bool = False
     uptime: float | None = None
     uptime_verdict: str | None = None
@@ -193,7 +193,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def is_below_objective(self) -> bool:
         """True if its figure is known and lower than the objective."""
-        return self.figure is not None and self.figure < (self.objective or 0.0)
+        return self.figure is not None and self.figure < self.objective
 
     @property
     def budget_left(self) -> float | None:

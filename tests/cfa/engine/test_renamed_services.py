@@ -24,7 +24,7 @@ def rows(story):
     evaluator = story.evaluator
     catalogue = ServiceCatalogue(story.config.cfa.listed_services)
     board = ServiceBoard(evaluator, catalogue, evaluator.incidents(), evaluator.at)
-    return {row["name"]: row for row in map(board.row, board.order)}
+    return {row["name"]: row for row in msgspec.to_builtins([board.row(number) for number in board.order])}
 
 
 def count_requests(story, table):

@@ -2,6 +2,8 @@
 
 from contextlib import asynccontextmanager
 
+import pytest
+from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 from jsonschema import Draft202012Validator
 
@@ -12,8 +14,8 @@ from cfa.process import Ports, build
 from cfa.standby.pair import PairMember
 from cfa.state.database import StateStore
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.incidents.empty_feed import Quiet
 from tests.cfa.openapi import reference
-from tests.dashboards.real_engine import Quiet
 
 TOKEN = "a-token-of-twenty-chars"
 
@@ -23,6 +25,9 @@ async def engine_of(story: Story, folder):
     async def collectors(*_):
         return Quiet()
 
+    async def no_points(_):
+        return web.json_response([])
+
     ports = Ports(
         collectors=collectors,
         destinations=build_destinations,
@@ -30,10 +35,18 @@ async def engine_of(story: Story, folder):
         evaluator_class=lambda _: story.evaluator,
         clock=lambda: story.evaluator.at,
     )
-    config = story.config.cfa.model_copy(update={"data_dir": folder, "operator_token_file": None})
+    ledger = web.Application()
+    ledger.router.add_get("/v1/points", no_points)
     with StateStore(folder / "state.db") as store:
-        async with build(config, store, ports) as built:
-            yield built
+        async with TestServer(ledger) as server:
+            own = {
+                "data_dir": folder,
+                "collector": str(server.make_url("")),
+                "operator_token_file": None,
+                "collector_token_file": None,
+            }
+            async with build(story.config.cfa.model_copy(update=own), store, ports) as built:
+                yield built
 
 
 async def test_it_names_exactly_the_engines_routes(tmp_path) -> None:
@@ -47,13 +60,13 @@ def test_the_reference_page_is_current() -> None:
     assert reference.PAGE.read_text() == reference.current_page(), "run: python -m tests.cfa.openapi.reference"
 
 
+@pytest.mark.slow
 async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None:
     story = Story({"shop": {"page_after": "3s"}, "backup": {"heartbeat": {"every": "1h", "token": TOKEN}}})
     story.run(5)
     story.run(10, down("shop"))
     story.maintain("backup", 60)
     values = {"id": story.evaluator.incidents()[0].id, "name": "shop"}
-    need_other_processes = ("/v1/history", "/v1/by-location", "/v1/status-page", "/v1/changes")
     async with engine_of(story, tmp_path) as built, TestClient(TestServer(built.app)) as client:
         description = await (await client.get("/v1/openapi.json")).json()
         for schema in description["components"]["schemas"].values():
@@ -61,10 +74,8 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
         for path, operations in description["paths"].items():
             content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
             schema = content.get(JSON, {}).get("schema", {})
-            if "$ref" in schema and path not in need_other_processes:
-                response = await client.get(
-                    path.format(**values), params={"version": "1"} | {"service": "shop"} if path == "/v1/gate" else {}
-                )
+            if "$ref" in schema:
+                response = await client.get(path.format(**values), params={"version": "1", "service": "shop"})
                 validator = Draft202012Validator(schema | {"components": description["components"]})
                 assert [
                     f"{path} {e.json_path}: {e.message}" for e in validator.iter_errors(await response.json())
