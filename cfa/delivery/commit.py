@@ -12,6 +12,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from typing import ClassVar
 
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -27,6 +28,9 @@ Decide = Callable[[list[Incident]], list[IncidentEvent]]
 
 class Committer:
     """The one writer of incidents and notifications. ``wake`` signals new notifications."""
+
+    incident_commits: ClassVar[int] = 0
+    """The commits in this process that changed an incident. A reader need not ask again while it stays the same."""
 
     def __init__(
         self,
@@ -56,7 +60,7 @@ class Committer:
         async with self._lock:
             store = self._store
             events = decide(
-                await (store.run(store.open_incidents) if since is None else store.run(store.incidents, since))
+                await (store.poll(store.open_incidents) if since is None else store.run(store.incidents, since))
             )
             return await self._commit(events, Commit) if events else 0
 
@@ -96,6 +100,7 @@ class Committer:
         except BaseException:
             self.planner.tracked, self._has_recalled = {}, False
             raise
+        Committer.incident_commits += bool(commit.incidents)
         origins = ("pager_path" if each.incident.is_about_delivery else each.origin for each in commit.notifications)
         self.added.update(filter(None, origins))
         if new:

@@ -69,7 +69,7 @@ class DeliveryMonitor:
 
     async def poll(self) -> None:
         """Plan the notifications that are due, and check the destinations."""
-        pending = await self._store.run(self._store.pending_counts)
+        pending = await self._store.poll(self._store.pending_counts)
         waiting = {name: await self._outbox.waiting(name) for name in self._configured if name in pending}
         await self.committer.commit_due([each for name, rows in waiting.items() for each in self._overdue(name, rows)])
         now, monotonic = self._clock(), self._outbox.monotonic()
@@ -112,7 +112,8 @@ class DeliveryMonitor:
         await self.committer.decide(partial(self._evaluate_destinations, unhealthy, now), since=look_back)
         if abs(now - self._time_to_page_at) >= VIEW_SECONDS:
             self._time_to_page_at = now
-            self._time_to_page = summary(await store.run(store.times_to_page, now - TIME_TO_PAGE_WINDOW_SECONDS))
+            since = now // 60 * 60 - TIME_TO_PAGE_WINDOW_SECONDS  # in whole minutes, so that the query repeats
+            self._time_to_page = summary(await store.poll(store.times_to_page, since))
         self.view = {
             "destinations": [
                 {

@@ -51,7 +51,9 @@ class BackgroundTasks(Collector):
         """Open a ticket for each task that fails. Runs until cancelled."""
         while True:
             now = self._clock()
-            await committer.decide(partial(evaluate, self.tasks, now=now), since=now - HEALTHY_AFTER_SECONDS)
+            has_failures = any(task.is_unhealthy(now) for task in self.tasks.values())
+            since = now - HEALTHY_AFTER_SECONDS if has_failures else None
+            await committer.decide(partial(evaluate, self.tasks, now=now), since=since)
             await self._sleep(POLL_SECONDS)
 
     def view(self) -> list[dict[str, Any]]:

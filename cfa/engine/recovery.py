@@ -13,7 +13,7 @@ from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import close_incident
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.observation import Level, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry
+from fivenines_core.wire.series import FeedEntry, Reading
 
 Cell = tuple[str, str, str, str]
 """A cell's zone, endpoint, operation and connection type."""
@@ -30,21 +30,23 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
     """
     if entry.vantage is not Vantage.CANARY:
         return set()
-    forbidden = {  # these have a ticket, and waiting for them would never end
+    cells = {  # these have a ticket, and waiting for them would never end
         (entry.zone, each.endpoint, each.operation.value, each.connection.value)
         for each in entry.unobserved
         if each.reason == "ping_not_permitted"
     }
-    return forbidden | {
-        (reading.series.zone, reading.series.endpoint, reading.series.operation.value, reading.series.connection.value)
-        for reading in entry.readings
-        if reading.series.endpoint is not None and reading.series.connection is not None
-        if reading.series.level is Level.ATTEMPT and reading.series.operation.value not in rare_operations
-        if any(
-            n and (is_check(reading.series.operation) or outcome is Outcome.SUCCESS or outcome.is_excluded)
-            for outcome, n in reading.counts.items()
-        )
-    }
+    for reading in entry.readings:
+        series = reading.series
+        is_awaited = series.level is Level.ATTEMPT and series.operation not in rare_operations
+        if is_awaited and series.endpoint is not None and series.connection is not None and _has_response(reading):
+            cells.add((series.zone, series.endpoint, str(series.operation), str(series.connection)))
+    return cells
+
+
+def _has_response(reading: Reading) -> bool:
+    if is_check(reading.series.operation):
+        return any(reading.counts.values())
+    return any(n and (outcome is Outcome.SUCCESS or outcome.is_excluded) for outcome, n in reading.counts.items())
 
 
 def differences(stored: Sequence[Incident], known: Sequence[Incident], at: float) -> list[IncidentEvent]:

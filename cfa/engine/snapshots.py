@@ -20,7 +20,7 @@ from fivenines_core.model.placement import Placement
 
 VERSION = 13
 OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12)
-"""Older snapshot versions that can still be read."""
+"""Older snapshot versions that :mod:`cfa.engine.older_snapshots` converts. This module knows only the current one."""
 SCALARS = ("at", "feed_at", "canary_at", "is_blind")
 
 

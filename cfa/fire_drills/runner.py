@@ -67,7 +67,7 @@ class FireDrillRunner(Collector):
     async def poll(self) -> None:
         """Start a drill that is due, end one that is over, and open tickets for late destinations."""
         now, real_pages = self._clock(), await self._real_pages()
-        latest = await self._store.run(self._store.fire_drills)
+        latest = await self._store.poll(self._store.fire_drills)
         drill, deliveries = latest[0] if latest else (None, [])
         if drill is not None and drill.state == "open":
             end = end_drill_if_due(self._config, drill, real_pages, now)
@@ -78,7 +78,8 @@ class FireDrillRunner(Collector):
         ):
             await self._committer.commit(start_drill(next_scope(self._config, self._region, drill), SCHEDULED_BY, now))
         if drill is not None:
-            await self._store.run(self._store.abandon_test_pages, now)
+            if any(delivery.delivered_at is None for delivery in deliveries) or drill.state == "open":
+                await self._store.run(self._store.abandon_test_pages, now)
             if now - (drill.closed_at or now) < SETTLED_SECONDS:
                 await self._committer.decide(
                     lambda incidents: update_late_tickets(self._config, drill, deliveries, incidents, now),
@@ -87,7 +88,7 @@ class FireDrillRunner(Collector):
             self._latest_drill = view(self._config, drill, deliveries, now)
 
     async def _real_pages(self) -> list[Incident]:
-        return [incident for incident in await self._store.run(self._store.open_incidents) if incident.paged_at]
+        return [incident for incident in await self._store.poll(self._store.open_incidents) if incident.paged_at]
 
     # --- HTTP endpoints ---
 

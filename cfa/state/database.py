@@ -10,6 +10,7 @@ full or damaged, :mod:`cfa.state.file` stands in for it.
 """
 
 import asyncio
+import contextlib
 import sqlite3
 import zlib
 from collections.abc import Callable, Mapping
@@ -17,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import ParamSpec, Self, TypeVar
+from typing import Any, ParamSpec, Self, TypeVar
 
 import msgspec
 
@@ -30,25 +31,22 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.action_rows import SCHEMA as _ACTIONS
 from cfa.state.action_rows import ActionRows
+from cfa.state.feature_rows import SCHEMA as _FEATURES
+from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import StateFile
-from cfa.state.fire_drill_rows import FireDrillRows
-from cfa.state.job_rows import SCHEMA as _JOBS
-from cfa.state.job_rows import JobRows
 from cfa.state.outage_rows import create_outages, read_outages, save_outages
 from cfa.state.outbox_rows import OutboxRows
 from cfa.state.people_rows import SCHEMA as _PEOPLE
 from cfa.state.people_rows import PeopleRows
 from cfa.state.replica_rows import ReplicaRows
-from cfa.state.report_rows import ReportRows
 from cfa.state.salvage import UNREADABLE
-from cfa.state.table_rows import SCHEMA as _TABLES
-from cfa.state.table_rows import TableRows
 
 __all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
 
 ALL = -1
 """The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
 SNAPSHOTS_KEPT = 3
+_NOT_POLLED: tuple[object, Any] = (None, None)
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS meta (key TEXT PRIMARY KEY, value REAL NOT NULL) WITHOUT ROWID;
@@ -117,7 +115,7 @@ class Commit:
     has_seen_restore: bool = False
 
 
-class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, ReportRows, PeopleRows, ReplicaRows):
+class StateStore(OutboxRows, ActionRows, FeatureRows, PeopleRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
     Its methods block; call them as ``await store.run(store.apply, …)``.
@@ -128,6 +126,8 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
         self._file = StateFile(path, _create_schema)
         self._db = self._file.db
+        self._polled: dict[Callable[..., Any], tuple[object, Any]] = {}
+        """The latest result of each polled query, after the arguments and the revision that it is valid for."""
 
     @property
     def is_in_memory(self) -> bool:
@@ -144,6 +144,23 @@ class StateStore(OutboxRows, ActionRows, TableRows, JobRows, FireDrillRows, Repo
         return await asyncio.get_running_loop().run_in_executor(
             self._thread, self._call, partial(work, *args, **kwargs)
         )
+
+    async def poll(self, query: Callable[..., T], *args: float) -> T:
+        """Like :meth:`run`, for a query that is repeated all the time. The caller must not modify the result.
+
+        While nothing has been written, the previous result is returned without waking the thread.
+        """
+        result: T
+        valid_for, result = self._polled.get(query, _NOT_POLLED)
+        with contextlib.suppress(sqlite3.ProgrammingError):  # the thread has just replaced the connection
+            if valid_for == (args, self._revision()) and not self.is_in_memory:  # only a call retries the disk
+                return result
+        result, revision = await self.run(lambda: (query(*args), self._revision()))
+        self._polled[query] = (args, revision), result
+        return result
+
+    def _revision(self) -> tuple[sqlite3.Connection, int]:
+        return self._db, self._db.total_changes
 
     def _call(self, work: Callable[[], T], retries: int = 2) -> T:
         self._file.write_back()
@@ -327,7 +344,7 @@ def _create_schema(database: sqlite3.Connection) -> None:
     database.executescript(_SCHEMA)
     if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
         database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-    database.executescript(_LATER_INDEXES + _ACTIONS + _TABLES + _JOBS + _PEOPLE)
+    database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE)
     create_outages(database)
 
 

@@ -106,6 +106,8 @@ class RecentAttempts:
 
     def prune(self, at: float) -> None:
         """Drop rows and failures received more than ``RETENTION_SECONDS`` before ``at``."""
+        if self._start == self._end:
+            return
         received = self._rows["received"][self._start : self._end]
         self._start += bisect_left(received, at - RETENTION_SECONDS)  # np.searchsorted would copy the column
         oldest = self._rows["sequence"][self._start] if self._start < self._end else self.sequence + 1

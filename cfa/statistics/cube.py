@@ -154,6 +154,8 @@ class Cube:
         self.side: NDArray[np.int8] = np.zeros(256, np.int8)
         self.fresh: NDArray[np.bool_] = np.zeros(256, np.bool_)
         self.is_check: NDArray[np.bool_] = np.zeros(256, np.bool_)
+        self.has_tables = False
+        """True once there is a path that is not a check's."""
         self.multi_partition: NDArray[np.bool_] = np.zeros(256, np.bool_)
         """True for paths whose requests touch several partitions, with no single one known to be at fault."""
 
@@ -188,6 +190,7 @@ class Cube:
         self.side[index] = path.side
         self.fresh[index] = path.connection == Connection.FRESH
         self.is_check[index] = is_check(path.operation)
+        self.has_tables |= not self.is_check[index]
         self.multi_partition[index] = path.operation in MULTI_PARTITION_OPERATIONS and path.partition is None
         return index
 

@@ -90,22 +90,26 @@ class CanaryStatistics:
         Confirmation probes, sent because another zone's probe had failed, count only as evidence: the windows and the
         matrix must remain a fair sample of what customers get.
         """
-        now = entry.received_at
         readings = [reading for reading in entry.readings if reading.series.level is Level.ATTEMPT]
-        confirming = [reading for reading in entry.readings if reading.series.level is Level.CONFIRM]
         groups = [group for reading in readings for group in self._split_reading(reading)]
+        confirming = (reading for reading in entry.readings if reading.series.level is Level.CONFIRM)
         confirmations = [
             replace(group, confirm=True) for reading in confirming for group in self._split_reading(reading)
         ]
         self.reserve()
-        recent = [group for group in (*groups, *confirmations) if group.at >= now - BACKFILL_SECONDS]
-        for group in recent:
-            self._record_attempts(group, entry, now)
-        if not trusted:
-            groups = [group for group in groups if self.cube.is_check[group.path_index]]
-        for start, members in _by_bucket(groups).items():
+        counted = groups if trusted else [group for group in groups if self.cube.is_check[group.path_index]]
+        for start, members in _by_bucket(counted).items():
             self._add_to_windows(start, members)
         self._update_matrix(entry, readings, trusted=trusted)
+        if self.cube.has_tables:
+            self._add_for_scan([*groups, *confirmations], entry, trusted=trusted)
+
+    def _add_for_scan(self, groups: list[AttemptGroup], entry: FeedEntry, *, trusted: bool) -> None:
+        """Update what only the detector of tables reads. There, checks only help to decide when to trust a host again."""
+        now = entry.received_at
+        recent = [group for group in groups if group.at >= now - BACKFILL_SECONDS]
+        for group in recent:
+            self._record_attempts(group, entry, now)
         if trusted:
             self._update_evidence([each for each in recent if not self.cube.is_check[each.path_index]], entry.host, now)
 

@@ -153,3 +153,21 @@ async def test_a_start_with_a_clock_that_is_years_ahead_deletes_no_incident(tmp_
             await ready.wait()
     with StateStore(config.data_dir / "cfa.sqlite") as store:
         assert store.incident("i-past")
+
+
+async def test_a_polled_query_runs_again_only_after_a_write_or_with_other_arguments(tmp_path):
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        assert await store.poll(store.incidents, 0.0) is await store.poll(store.incidents, 0.0)
+        await store.run(store.apply, pages("new"), 2.0)
+        assert len(await store.poll(store.incidents, 0.0)) == 1
+        assert await store.poll(store.incidents, 0.0, 0.0) == []
+
+
+async def test_polling_alone_returns_to_a_disk_that_has_room_again(tmp_path):
+    with StateStore(tmp_path / "cfa.sqlite") as store:
+        assert await store.poll(store.pending_counts) == {}
+        with full_disk():
+            await store.run(store.apply, pages("new"), 2.0)
+            during = await store.poll(store.pending_counts)
+        assert during == await store.poll(store.pending_counts) == {"hook": 1}
+        assert not store.is_in_memory
