@@ -71,7 +71,7 @@ def _slow_part(situation: Situation, name: str) -> str:
         return name
     service = situation.inventory.services.get(first)
     check = service.checks.get(name) if service else None
-    return shorten(short_request(check.request), MAX_NAME_CHARS) if check and check.request else _short_name(name)
+    return shorten(short_request(check.request), MAX_NAME_CHARS) if check and check.request else part_of(name)
 
 
 def _counts(situation: Situation) -> str:
@@ -79,17 +79,12 @@ def _counts(situation: Situation) -> str:
     return f"{evidence.failures:,} of {evidence.attempts:,} requests ({percent(evidence.share)})"
 
 
-def _short_name(table: str) -> str:
-    """Return a route or table without its service: ``/checkout`` for ``shop//checkout``."""
-    return part_of(table)
-
-
 def _where(situation: Situation) -> str:
     """Name the one route or table, or say that there are several."""
     scope, tables = situation.incident.scope, situation.incident.blast_radius.tables
     is_store = services_in(situation.incident) == (STORE,)
     if "table" in scope:
-        return f" in table {scope['table']}" if is_store else f" on {_short_name(scope['table'])}"
+        return f" in table {scope['table']}" if is_store else f" on {part_of(scope['table'])}"
     if "group" in scope:
         return f" in the tables of {scope['group']}"
     return f" {'in several tables' if is_store else 'on several routes'}" if len(tables) > 1 else ""
@@ -99,5 +94,5 @@ def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
     """Name the worst routes or tables. The incident lists only the first few dozen, so they are not counted."""
     tables = situation.incident.blast_radius.tables
     is_one_service = len(services_in(situation.incident)) == 1
-    names = [(is_one_service and _short_name(table)) or table for table in tables[:3]]
+    names = [(is_one_service and part_of(table)) or table for table in tables[:3]]
     return (Fact("Worst", some_of(names)),) if len(tables) > 1 else ()

@@ -1,8 +1,14 @@
 """Read a period's request counts, at most a day at a time, and compute its availability report (shell).
 
-The counts come from the ledger, the collector's database of five-minute sums. The ledger offers several kinds of sums:
-``cells`` groups requests by zone and endpoint, ``tables`` groups them by table, and ``latency`` holds histograms.
-``locations`` has both outcomes and histograms, by table and zone.
+The counts come from the ledger, the collector's database of five-minute sums. It offers four kinds of sums:
+
+* ``cells``: outcomes by zone and endpoint.
+* ``tables``: outcomes by table or service.
+* ``latency``: histograms by table or service.
+* ``locations``: outcomes and histograms by service and zone. Where it is read, ``latency`` is derived from it.
+
+Each chunk goes to three readers. :class:`IntervalAggregator` looks at each five-minute interval of the period.
+:class:`ReportBins` sums longer spans, including earlier weeks. :class:`UptimeBook` computes uptime.
 """
 
 import asyncio

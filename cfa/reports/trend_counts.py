@@ -3,7 +3,7 @@
 The input arrives in chunks. Memory grows with services × weeks, not with the number of intervals.
 """
 
-from typing import Self
+from typing import NamedTuple, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,12 +18,24 @@ from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 DAY_SECONDS = 86_400
 HOURS_PER_WEEK = 168
+GOOD, BAD = range(2)
+NO_ROW = -1
+
+
+class _Candidate(NamedTuple):
+    """A source of a service's counts. The greatest is preferred."""
+
+    last_week: int
+    quality: int
+    row: int
+    source: str
 
 
 class TrendCounts:
     """The counts of the ``week_count`` weeks up to ``until``, and of the error budget's 30 days.
 
     Each service and source has a *row*. Database tables that belong to no service share the service None.
+    The starts of the weeks and of the days cut time into *bins*, and the sums are indexed by row, good or bad, and bin.
     It needs the ledger from ``since`` onwards.
     """
 
@@ -49,13 +61,14 @@ class TrendCounts:
         rows = np.array([self._key_rows[key] for key in totals.keys], dtype=np.int64)[totals.key]
         self._make_room()
         starts, (good, bad) = totals.start, good_and_bad(totals)
-        is_wanted = (rows >= 0) & (starts >= self.since) & (starts < self.until)
+        is_wanted = (rows != NO_ROW) & (starts >= self.since) & (starts < self.until)
         if not is_wanted.any():
             return
         bins = self._bin_of_interval.take((starts - self.since) // INTERVAL_SECONDS, mode="clip")
-        np.add.at(self._sums.reshape(-1), np.maximum(rows, 0) * self._sums[0].size + bins, good * is_wanted)
+        positions = np.ravel_multi_index((rows, GOOD, bins), self._sums.shape, mode="clip")
+        np.add.at(self._sums.reshape(-1), positions, good * is_wanted)  # add.at is fast only in one dimension
         failing = np.flatnonzero(is_wanted & (bad > 0))
-        np.add.at(self._sums[:, 1], (rows[failing], bins[failing]), bad[failing])
+        np.add.at(self._sums[:, BAD], (rows[failing], bins[failing]), bad[failing])
         failing = failing[starts[failing] >= self.weeks[0].start]
         self._add_failures(rows[failing], starts[failing], bad[failing])
 
@@ -76,7 +89,7 @@ class TrendCounts:
 
     def _row_of(self, key: TotalKey) -> int:
         if not is_counted(key) or (key.table is None and is_check(key.operation)):
-            return -1
+            return NO_ROW
         subject = service_of_key(key), source_name(key.vantage.value, key.level.value)
         return self._rows.setdefault(subject, len(self._rows))
 
@@ -89,11 +102,12 @@ class TrendCounts:
 
     def preferred_rows(self) -> dict[str | None, tuple[str, int]]:
         """Return the source and row of each service with requests: its best source in the last week that has any."""
-        ranked = []
+        candidates: dict[str | None, list[_Candidate]] = {}
         for (service, source), row in self._rows.items():
-            if len(watched := np.flatnonzero(self.by_week(row).any(axis=0))):
-                ranked.append((int(watched[-1]), -source_rank(source), row, service, source))
-        return {service: (source, row) for _, _, row, service, source in sorted(ranked)}
+            if len(weeks := np.flatnonzero(self.by_week(row).any(axis=0))):
+                candidates.setdefault(service, []).append(_Candidate(int(weeks[-1]), -source_rank(source), row, source))
+        best = {service: max(found) for service, found in sorted(candidates.items(), key=lambda item: min(item[1]))}
+        return {service: (each.source, each.row) for service, each in best.items()}
 
     def by_week(self, row: int) -> Ints:
         """Return the good and the bad requests of each week, oldest first."""

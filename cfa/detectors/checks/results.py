@@ -14,6 +14,9 @@ from fivenines_core.model.subject import Subject
 
 UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60.0)
 """The timing assumed for a check that a canary runs although the alarm engine's configuration does not list it."""
+NO_ADDRESS = ""
+"""The key of results that name no address. It is the only target of a check with one address. Beside other targets, it
+holds the failed DNS lookups."""
 ROUNDS_UNTIL_RETIRED = 3
 """An address is no longer in use if its check went this often through its other addresses without visiting it."""
 
@@ -55,8 +58,8 @@ class ServiceResults:
 
     def get(self, key: TargetKey) -> Target | None:
         """Return a target, or None if it has no results."""
-        check = self.checks.get(key[0])
-        return check.targets.get(key[1]) if check else None
+        name, address = key
+        return check.targets.get(address) if (check := self.checks.get(name)) else None
 
     def targets(self) -> Iterator[tuple[TargetKey, Target]]:
         """Yield all targets with their keys."""
@@ -119,13 +122,13 @@ class ServiceResults:
         check = self.checks.get(subject.check)
         if check is None:
             check = self.checks[subject.check] = CheckResults(addresses=self._settings(subject.check).addresses)
-        target = check.targets.get(subject.address or "")
+        target = check.targets.get(subject.address or NO_ADDRESS)
         if target is None:
-            target = check.targets[subject.address or ""] = Target()
+            target = check.targets[subject.address or NO_ADDRESS] = Target()
         check.successes += successes
         target.zone, target.check_successes = subject.zone, check.successes
-        if subject.address and (unresolved := check.targets.get("")):  # any result at an address shows that DNS works
-            self._record_success(unresolved, subject, host, float(int(at)))
+        if subject.address and (lookup := check.targets.get(NO_ADDRESS)):
+            self._record_success(lookup, subject, host, float(int(at)))  # a result at an address shows that DNS works
         return target
 
     def is_retired(self, key: TargetKey, at: float) -> bool:
@@ -133,14 +136,15 @@ class ServiceResults:
 
         That is measured in their successes, since no time counts in which nothing was probed.
         """
-        check, timing = self.checks[key[0]], self.timing(key[0])
-        target, configured = check.targets[key[1]], self._settings(key[0]).addresses
-        if len(configured) > 1 and key[1] in configured:
+        name, address = key
+        check, timing = self.checks[name], self.timing(name)
+        target, configured = check.targets[address], self._settings(name).addresses
+        if len(configured) > 1 and address in configured:
             return False
         rounds = (check.successes - target.check_successes) / (len(check.targets) * max(1, len(target.votes)))
         rounds_in_flight = 2 * timing.timeout_seconds // timing.interval_seconds  # a restart may lose one timeout's
         is_unused = rounds >= ROUNDS_UNTIL_RETIRED + rounds_in_flight and at - target.last_at > timing.unknown_seconds
-        return is_unused or (target.last_at < check.moved_at and self._has_moved(key[0], at))
+        return is_unused or (target.last_at < check.moved_at and self._has_moved(name, at))
 
     def record_moves(self, at: float) -> None:
         """Note the checks whose configured addresses differ from those of their results."""
@@ -163,9 +167,10 @@ class ServiceResults:
 
     def drop(self, key: TargetKey) -> None:
         """Forget a target."""
-        del self.checks[key[0]].targets[key[1]]
-        if not self.checks[key[0]].targets:
-            del self.checks[key[0]]
+        name, address = key
+        del self.checks[name].targets[address]
+        if not self.checks[name].targets:
+            del self.checks[name]
 
     def forget_votes(self, is_gone: IsGone) -> None:
         """Forget the results of the locations that no longer run a check."""
@@ -194,19 +199,21 @@ class ServiceResults:
 
     def scope_of(self, failing: Collection[TargetKey]) -> dict[str, str]:
         """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``)."""
-        targets = {
-            key: target
-            for key, target in self.targets()
-            if key[1] or key in failing or len(self.checks[key[0]].targets) == 1
-        }
-        failed_zones = {targets[key].zone for key in failing if key in targets}
-        failed_checks, failed_addresses = {check for check, _ in failing}, {address for _, address in failing}
-        zone = (
-            failed_zones.pop() if len(failed_zones) == 1 < len({target.zone for target in targets.values()}) else None
-        )
-        check = min(failed_checks) if len(failed_checks) == 1 < len({*self.checks, *self._service.checks}) else None
+        zones = {key: target.zone for key, target in self.targets() if key in failing or not self._is_lookup(key)}
+        zone = _only_one_of({zones[key] for key in failing if key in zones}, set(zones.values()))
+        check = _only_one_of({check for check, _ in failing}, {*self.checks, *self._service.checks})
         if zone:
             return {"zone": zone, "endpoint": check} if check else {"zone": zone, "service": self._service.name}
-        if len(failed_addresses) == 1 < len({address for _, address in targets}) and min(failed_addresses):
-            return {"router": min(failed_addresses)}
+        if address := _only_one_of({address for _, address in failing}, {address for _, address in zones}):
+            return {"router": address}
         return {"endpoint": check} if check else {"service": self._service.name}
+
+    def _is_lookup(self, key: TargetKey) -> bool:
+        """Return whether a target stands for the DNS lookup of a check with several addresses."""
+        check, address = key
+        return address == NO_ADDRESS and len(self.checks[check].targets) > 1
+
+
+def _only_one_of(failed: Collection[str | None], known: Collection[str | None]) -> str | None:
+    """Return the name that failed, if it is the only one among several."""
+    return next(iter(failed)) if len(failed) == 1 and len(known) > 1 else None
