@@ -4,21 +4,21 @@ import re
 from functools import cached_property
 from pathlib import Path
 from time import monotonic
-from typing import Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field, JsonValue
 
 from canary.client.probe import Probe
 from canary.client.trace import AttemptFailed
 from canary.kinds.kind import MAX_NAME_CHARS, SimpleKind
-from canary.probes.child import TIMED_OUT
-from canary.probes.function import Function, function_of
-from canary.probes.process import Code
 from canary.probes.python import ProbeContext
 from canary.web.sent_secrets import named_secrets
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import File, Holds
 from fivenines_core.wire.observation import Phase
+
+if TYPE_CHECKING:
+    from canary.probes.function import Function
 
 
 class PythonCheck(SimpleKind):
@@ -58,9 +58,13 @@ class PythonCheck(SimpleKind):
         return re.sub(r"[^A-Za-z0-9._-]", "-", f"{service}-{self.probe.rpartition(':')[2]}")[:MAX_NAME_CHARS]
 
     @cached_property
-    def function(self) -> Function:
+    def function(self) -> "Function":
         """The function, as its file was at first use. Raises ``ValueError`` with the remedy."""
-        return function_of(_read_code(self.probe), self.name)
+        from canary.probes.function import function_of  # noqa: PLC0415 -- only for Python checks
+        from canary.probes.process import Code  # noqa: PLC0415
+
+        code = Code(self.probe, *_read_file(self.probe)) if _names_file(self.probe) else Code(self.probe)
+        return function_of(code, self.name)
 
     def prepare(self) -> None:
         """Import the function now, to find what is wrong with it."""
@@ -79,8 +83,6 @@ class PythonCheck(SimpleKind):
             reason, detail = await self.function.call(context)
         finally:
             probe.trace.http_ms = (monotonic() - began) * 1000
-        if reason == TIMED_OUT:
-            raise TimeoutError
         if reason:
             raise AttemptFailed(reason, self._masked(detail))
 
@@ -92,14 +94,13 @@ def _names_file(name: str) -> bool:
     return ".py:" in name or name.endswith(".py")
 
 
-def _read_code(name: str) -> Code:
-    if not _names_file(name):
-        return Code(name)
+def _read_file(name: str) -> tuple[str, bytes]:
+    """Return the full path and the contents of the file in ``FILE.py:FUNCTION``."""
     file = name.rpartition(":")[0]
     if not file:
         raise ValueError(f"name the function too, as in {name}:FUNCTION")
     path = Path(file).expanduser()
     try:
-        return Code(name, str(path.resolve()), path.read_bytes())
+        return str(path.resolve()), path.read_bytes()
     except OSError as error:
         raise ValueError(f"{file} cannot be read: {error.strerror}; check the path and its permissions") from error

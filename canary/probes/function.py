@@ -10,6 +10,7 @@ import threading
 import weakref
 from time import monotonic
 
+from canary.probes.child import TIMED_OUT
 from canary.probes.process import Code, FunctionProcess, Reply
 from canary.probes.python import ProbeContext
 
@@ -59,11 +60,11 @@ class Function:
         return monotonic() if process is None or process.imported.done() else process.started
 
     async def call(self, context: ProbeContext) -> Reply:
-        """Call the function. Cancelling this cancels the call."""
+        """Call the function. Cancelling this cancels the call. Raises ``TimeoutError`` if the call timed out."""
         process = self._running_process()
         number, reply = process.call(context)
         try:
-            return await asyncio.wrap_future(reply)
+            result = await asyncio.wrap_future(reply)
         except asyncio.CancelledError:
             process.cancel(number)
             import_seconds = 0 if process.imported.done() else process.started + MAX_IMPORT_SECONDS - monotonic()
@@ -74,6 +75,9 @@ class Function:
             if monotonic() < context.deadline - 0.01:  # not a timeout, whose timer may fire a little early
                 await asyncio.wait({ended}, timeout=STOP_SECONDS)
             raise
+        if result.reason == TIMED_OUT:
+            raise TimeoutError
+        return result
 
     def _replace_if_stuck(self, process: FunctionProcess, reply: concurrent.futures.Future[Reply]) -> None:
         if not reply.done():

@@ -12,6 +12,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Collection, Mapping
 from time import monotonic
+from typing import cast
 
 import msgspec
 
@@ -34,17 +35,17 @@ RECHECK_SECONDS = 0.25
 EARLY_CHECK_GAP_SECONDS = 2.0
 ECHO_TIMEOUT_SECONDS = 0.5
 LOOKUP_TIMEOUT_SECONDS = 0.5
+_GREETING = b"echo"
 
 
 def suspended_seconds() -> float:
     """Return how long the machine has been suspended since boot (clock_gettime(2), CLOCK_BOOTTIME).
 
-    A measurement is never too high, but is too low if another process ran between the two clock reads. So the highest
-    of three is used.
+    A measurement is never too high, but is too low if another process ran between the two clock reads.
     """
     if not hasattr(time, "CLOCK_BOOTTIME"):
         return 0.0
-    return max(time.clock_gettime(time.CLOCK_BOOTTIME) - time.clock_gettime(time.CLOCK_MONOTONIC) for _ in range(3))
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 class LagTicker:
@@ -53,18 +54,31 @@ class LagTicker:
     def __init__(self) -> None:
         self._log = StallLog()
         self._expected = 0.0
-        self._suspended = suspended_seconds()
+        self._suspended = max(suspended_seconds() for _ in range(3))
+        """The highest measurement so far."""
         self._worst_ms: dict[str, float] = {}
         self._recent_ms = deque([0.0], maxlen=round(1 / LAG_TICK_SECONDS) + 1)
         """The lag of each tick of the last second, and of the tick that is due next."""
 
     async def run(self) -> None:
         """Measure the lag until cancelled."""
-        while True:
+        loop = asyncio.get_running_loop()
+
+        def set_timer() -> asyncio.TimerHandle:
             self._expected = monotonic() + LAG_TICK_SECONDS
-            await asyncio.sleep(LAG_TICK_SECONDS)
+            return loop.call_later(LAG_TICK_SECONDS, tick)
+
+        def tick() -> None:  # a callback costs half as much as a sleeping task
+            nonlocal timer
             self._record_lag(monotonic())
             self._recent_ms.append(0.0)
+            timer = set_timer()
+
+        timer = set_timer()
+        try:
+            await loop.create_future()
+        finally:
+            timer.cancel()
 
     def _record_lag(self, now: float) -> None:
         slept = max(0.0, suspended_seconds() - self._suspended)
@@ -106,17 +120,15 @@ class LagTicker:
         return worst
 
 
+class _Greeter(asyncio.Protocol):
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        cast("asyncio.Transport", transport).write(_GREETING)
+        transport.close()
+
+
 async def serve_loopback() -> tuple[asyncio.Server, int]:
-    """Start a TCP echo server on a free port of 127.0.0.1, and return it with its port."""
-
-    async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.suppress(OSError, asyncio.IncompleteReadError):
-            async with asyncio.timeout(1.0):
-                writer.write(await reader.readexactly(4))
-                await writer.drain()
-        writer.close()
-
-    server = await asyncio.start_server(echo, "127.0.0.1", 0)
+    """Start a server that greets each connection, on a free port of 127.0.0.1, and return it with its port."""
+    server = await asyncio.get_running_loop().create_server(_Greeter, "127.0.0.1", 0)
     return server, server.sockets[0].getsockname()[1]
 
 
@@ -205,20 +217,23 @@ class SelfCheckRunner:
             await self._pause()
 
     async def _pause(self) -> None:
-        await asyncio.sleep(RECHECK_SECONDS)
-        if self._host_health.suspicious:
-            return
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(CHECK_SECONDS - RECHECK_SECONDS):
-                await self._check_requested.wait()
+        earliest = monotonic() + RECHECK_SECONDS
+        if not self._host_health.suspicious:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(CHECK_SECONDS):
+                    await self._check_requested.wait()
+        if (seconds := earliest - monotonic()) > 0:
+            await asyncio.sleep(seconds)
 
     async def _run_check(self) -> SelfCheckResult:
-        zones, started = list(self._echoes), monotonic()
-        loopback, echoes = await asyncio.gather(
-            self._loopback(), asyncio.gather(*(self._echo(*self._echoes[zone]) for zone in zones))
-        )
-        by_zone, ended = dict(zip(zones, echoes, strict=True)), monotonic()
-        own = by_zone.pop(self._zone, (EchoResult.ANSWERED, None))
+        zones, started = [zone for zone in self._echoes if self.has_tables or zone != self._zone], monotonic()
+        async with asyncio.TaskGroup() as group:
+            echoes = {zone: group.create_task(self._echo(*self._echoes[zone])) for zone in zones}
+            loopback = await self._loopback()
+        by_zone, ended = {zone: echo.result() for zone, echo in echoes.items()}, monotonic()
+        # Only tables need the own zone's echo. It comes from this process, so its time is known without a request.
+        own_offset_ms = (self._clock.wall() - time.time()) * 1000 if self._zone in self._echoes else None
+        own = by_zone.pop(self._zone, (EchoResult.ANSWERED, own_offset_ms))
         offsets = [offset for _, offset in by_zone.values() if offset is not None]
         if not offsets and own[1] is not None:
             offsets = [own[1]]
@@ -229,7 +244,7 @@ class SelfCheckRunner:
             lag_ms=self._lag_ticker.worst_ms(self._host),
             # Use the smallest offset: if any other clock agrees with ours, assume that ours is right.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
-            fd_ratio=_fd_usage(),
+            fd_ratio=_fd_usage() if self.has_tables else 0.0,
             was_stalled=self._lag_ticker.stalls(ended).explains_failure(started, ended, is_timeout=True),
         )
 
@@ -241,8 +256,7 @@ class SelfCheckRunner:
                 self._network.refuse_if_sick()
                 reader, writer = await asyncio.open_connection("127.0.0.1", self._loopback_port)
                 try:
-                    writer.write(b"echo")
-                    return EchoResult.ANSWERED if await reader.read(4) == b"echo" else EchoResult.SILENT
+                    return EchoResult.ANSWERED if await reader.read(len(_GREETING)) == _GREETING else EchoResult.SILENT
                 finally:
                     writer.close()
         except ConnectionRefusedError:
