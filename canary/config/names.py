@@ -3,7 +3,7 @@
 import ipaddress
 import re
 from functools import lru_cache
-from typing import Annotated
+from typing import Annotated, Any
 from urllib.parse import urlsplit
 
 import idna
@@ -47,6 +47,8 @@ def _normalize_name_server(text: str) -> str:
 @lru_cache(maxsize=256)
 def is_address(host: str) -> bool:
     """Return True if ``host`` is an IP address rather than a name."""
+    if ":" not in host and not host[-1:].isdigit():  # parsing a name would raise three exceptions
+        return False
     try:
         ipaddress.ip_address(host)
     except ValueError:
@@ -86,3 +88,12 @@ def _validate_host_and_port(text: str) -> str:
 HostName = Annotated[str, AfterValidator(_normalize_host)]
 NameServer = Annotated[str, AfterValidator(_normalize_name_server)]
 HostAndPort = Annotated[str, AfterValidator(_validate_host_and_port)]
+
+
+def endpoint_address(url: str) -> dict[str, Any]:
+    """Return an endpoint's ``host``, ``port`` and ``tls``. Raises ``ValueError`` with the remedy."""
+    parts = urlsplit(url)
+    if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0 or parts.path.strip("/"):
+        raise ValueError(f"write the endpoint's address, such as https://dynamodb.eu-west-1.amazonaws.com, not {url}")
+    tls = parts.scheme == "https"
+    return {"host": parts.hostname, "port": parts.port or (443 if tls else 80), "tls": tls}

@@ -6,8 +6,6 @@ Settings that an endpoint omits default to those of the ``canary`` section.
 import re
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
-from urllib.parse import urlsplit
 
 from canary.config import CanaryConfig, EndpointConfig
 
@@ -59,15 +57,6 @@ class Table:
     def other_regions(self) -> list[str]:
         """The other regions whose canaries write to replicas of this global table."""
         return sorted({name for endpoint in self.endpoints for name in endpoint.replicas} - {self.key.region})
-
-
-def endpoint_address(url: str) -> dict[str, Any]:
-    """Return an endpoint's ``host``, ``port`` and ``tls``. Raises ``ValueError`` with the remedy."""
-    parts = urlsplit(url)
-    if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0 or parts.path.strip("/"):
-        raise ValueError(f"write the endpoint's address, such as https://dynamodb.eu-west-1.amazonaws.com, not {url}")
-    tls = parts.scheme == "https"
-    return {"host": parts.hostname, "port": parts.port or (443 if tls else 80), "tls": tls}
 
 
 def tables(config: CanaryConfig) -> tuple[Table, ...]:

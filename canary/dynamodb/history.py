@@ -54,6 +54,7 @@ class _ItemHistory:
     brief: bool = False
     """True if the item is deleted periodically, by this boot or an earlier one."""
     last_delete: int = 0
+    """The version of this boot's last attempt to delete the item, or 0."""
     facts: tuple[Fact, ...] = ()
 
 
@@ -163,25 +164,16 @@ class WriteHistory:
     ) -> WrongResponse | None:
         """Check a read's result, and return None if it may be right. ``own`` means that this host writes the item."""
         item = self._items.get(key)
-        if (
-            own
-            and value is not None
-            and value.boot == self._boot
-            and value.version > (item.last_attempted if item else 0)
-        ):
+        last_attempted = item.last_attempted if item else 0
+        if own and value is not None and value.boot == self._boot and value.version > last_attempted:
             return WrongResponse(
-                "wrong_value", f"version {value.version} was never written, the last is {_last_attempted(item)}"
+                "wrong_value", f"version {value.version} was never written, the last is {last_attempted}"
             )
         wrong = None
-        if value is None or (
-            baseline.facts and value.version < baseline.facts[-1].floor
-        ):  # floors only grow, so any other version satisfies all facts
-            applicable_facts = [f for f in baseline.facts if strong or f.since + self._eventual_age < baseline.at]
-            wrong = (
-                self._check_missing(item, applicable_facts, baseline, strong=strong)
-                if value is None
-                else _check_stale(value, applicable_facts, baseline)
-            )
+        if value is None:
+            wrong = _check_missing(item, self._applicable_facts(baseline, strong=strong), baseline, strong=strong)
+        elif baseline.facts and value.version < baseline.facts[-1].floor:  # the newest fact has the highest floor
+            wrong = _check_stale(value, self._applicable_facts(baseline, strong=strong), baseline)
         if wrong is None and value is not None and not own:
             self._add_fact(
                 self._items.setdefault(key, _ItemHistory()),
@@ -189,21 +181,24 @@ class WriteHistory:
             )
         return wrong
 
-    def _check_missing(
-        self, item: _ItemHistory | None, applicable_facts: list[Fact], baseline: ReadBaseline, *, strong: bool
-    ) -> WrongResponse | None:
-        """Check a read that found no item: valid if none is known to exist or the last write may be a delete."""
-        if item is None or not applicable_facts:
-            return None
-        newest = applicable_facts[-1]
-        if newest.deletes or item.last_delete >= newest.floor > 0 or (item.brief and not newest.settled):
-            return None
-        reason = "lost_write" if strong else "stale_read"
-        return WrongResponse(reason, f"no item, {newest.version} was there {_age_ms(newest, baseline)} ms before")
+    def _applicable_facts(self, baseline: ReadBaseline, *, strong: bool) -> list[Fact]:
+        return [fact for fact in baseline.facts if strong or fact.since + self._eventual_age < baseline.at]
 
 
-def _last_attempted(item: _ItemHistory | None) -> int:
-    return item.last_attempted if item else 0
+def _check_missing(
+    item: _ItemHistory | None, applicable_facts: list[Fact], baseline: ReadBaseline, *, strong: bool
+) -> WrongResponse | None:
+    """Check a read that found no item: valid if none is known to exist or the last write may be a delete."""
+    if item is None or not applicable_facts:
+        return None
+    newest = applicable_facts[-1]
+    # Any version from the floor upwards may take effect after the newest write.
+    own_delete_may_follow = newest.floor > 0 and item.last_delete >= newest.floor
+    earlier_boots_delete_may_follow = item.brief and not newest.settled
+    if newest.deletes or own_delete_may_follow or earlier_boots_delete_may_follow:
+        return None
+    reason = "lost_write" if strong else "stale_read"
+    return WrongResponse(reason, f"no item, {newest.version} was there {_age_ms(newest, baseline)} ms before")
 
 
 def _age_ms(fact: Fact, baseline: ReadBaseline) -> int:

@@ -16,9 +16,10 @@ from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.dynamodb import requests
+from canary.dynamodb.rotation import candidate_key, should_keep_searching
 from canary.dynamodb.signature import Signer
 from canary.reporting.probe_errors import log_probe_error
-from canary.schedule.plan import PartitionKey, candidate_key, should_keep_searching
+from canary.schedule.plan import PartitionKey
 from fivenines_core.wire.observation import Connection
 from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 

@@ -14,18 +14,16 @@ from canary.dynamodb import requests, responses
 from canary.dynamodb.history import ReadBaseline, WriteHistory, WrongResponse
 from canary.dynamodb.items import BadItem, ItemKey
 from canary.dynamodb.requests import UnsignedRequest
-from canary.schedule.plan import (
+from canary.dynamodb.rotation import (
     SINGLE_ITEM_OPERATIONS,
-    Cell,
-    Host,
     ItemKind,
-    PartitionKey,
     is_delete_cycle,
     item_kind,
     item_prefix,
     key_index,
     peer,
 )
+from canary.schedule.plan import Cell, Host, PartitionKey
 from fivenines_core.wire.observation import OperationClass
 
 BATCH_KEYS = 4

@@ -25,11 +25,12 @@ from canary.dynamodb.host_parts import HostComponents
 from canary.dynamodb.pooled_attempt import PooledAttempt, prepare_attempt
 from canary.dynamodb.probes import KEYED, OperationBuilder, PendingOperation, ProbeTurn, check_content
 from canary.dynamodb.rejections import WAIT_SECONDS, RejectionTracker
+from canary.dynamodb.rotation import address_index
 from canary.dynamodb.store import ProbedTable
 from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult
 from canary.schedule.confirmations import Confirmation
-from canary.schedule.plan import PartitionKey, address_index
+from canary.schedule.plan import PartitionKey
 from canary.schedule.schedule import Tick
 from fivenines_core.wire.observation import Level, Phase
 from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS

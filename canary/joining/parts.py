@@ -10,8 +10,8 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.checks import Address
+from canary.config.names import endpoint_address
 from canary.config.share import Part, Written, withheld_message
-from canary.config.tables import endpoint_address
 from canary.joining.permissions import NotAllowed, Permissions
 from canary.kinds.kind import Kind
 from canary.kinds.registry import KINDS

@@ -22,7 +22,17 @@ ANYTHING = "*"
 _PROCESS_FILES = Path("/proc")
 """The canary's environment and command line, and so its token, can be read there."""
 _ASSIGNMENT = re.compile(r"\w+=")
-_ONLY_WORDS = re.compile(r"""(?!\s*\w+=)(?:[\w@%+=:,./ \t-]|'[^']*'|"[^"$`\\]*")*\n?""")
+_ONLY_WORDS = re.compile(
+    r"""
+    (?!\s*\w+=)              # no variable is set first
+    (?: [\w@%+=:,./ \t-]     # a character without a special meaning, or a space between words
+      | '[^']*'              # anything in single quotes
+      | "[^"$`\\]*"          # double quotes, with nothing to expand or escape
+    )*
+    \n?
+    """,
+    re.VERBOSE,
+)
 """A line that means the same with and without a shell."""
 
 
@@ -55,17 +65,27 @@ class _AllowedCommand(NamedTuple):
 
     def apply(self, check: CommandCheck) -> CommandCheck | None:
         """Return the check in the form in which it may run, or None. Only the very line that was allowed gets a shell."""
-        if isinstance(check.run, str) and check.run.strip() == self.line and not (check.env or check.cwd):
-            return check
-        if isinstance(check.run, str) and not _ONLY_WORDS.fullmatch(check.run):
-            return None
-        words = tuple(shlex.split(check.run)) if isinstance(check.run, str) else check.run
-        fixed = self.words[:-1] if self.words[-1] == ANYTHING else self.words
-        has_words = words == fixed or (fixed != self.words and words[: len(fixed)] == fixed)
-        has_env = check.env.keys() == self.env.keys() and all(
-            self.env[name] in (value, ANYTHING) for name, value in check.env.items()
-        )
-        return check.model_copy(update={"run": words}) if has_words and has_env and check.cwd == self.cwd else None
+        words = check.run
+        if isinstance(words, str):
+            if words.strip() == self.line and not (check.env or check.cwd):
+                return check
+            if not _ONLY_WORDS.fullmatch(words):
+                return None
+            words = tuple(shlex.split(words))
+        if self._allows_words(words) and self._allows_env(check.env) and check.cwd == self.cwd:
+            return check.model_copy(update={"run": words})
+        return None
+
+    def _allows_words(self, words: tuple[str, ...]) -> bool:
+        """Return True for the same words. A final ``*`` stands for any further arguments."""
+        if self.words[-1] == ANYTHING:
+            fixed = self.words[:-1]
+            return words[: len(fixed)] == fixed
+        return words == self.words
+
+    def _allows_env(self, env: dict[str, str]) -> bool:
+        """Return True for the same variables with the same values. A ``*`` stands for any value."""
+        return env.keys() == self.env.keys() and all(self.env[name] in (value, ANYTHING) for name, value in env.items())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

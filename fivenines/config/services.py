@@ -17,7 +17,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 from canary.config import RegionName
 from canary.config.checks import Address, HeaderName
 from canary.config.locations import LocationChoice
-from canary.config.tables import endpoint_address
+from canary.config.names import endpoint_address
 from canary.kinds.http import HttpCheck
 from canary.kinds.registry import AnyCheck
 from canary.kinds.short_checks import (

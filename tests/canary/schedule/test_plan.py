@@ -9,25 +9,19 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canary.config import CanaryConfig, EndpointConfig
-from canary.kinds.http import HttpCheck
-from canary.schedule.plan import (
+from canary.dynamodb.rotation import (
     SINGLE_ITEM_OPERATIONS,
-    Cell,
     ItemKind,
     address_index,
-    cells,
-    groups,
-    hosts,
     is_delete_cycle,
     item_kind,
     item_prefix,
     key_index,
     peer,
-    phases_of,
-    quick_cells,
     should_keep_searching,
-    slots,
 )
+from canary.kinds.http import HttpCheck
+from canary.schedule.plan import Cell, cells, groups, hosts, phases_of, quick_cells, slots
 from canary.schedule.schedule import Schedule, Tick
 from fivenines_core.wire.observation import OperationClass
 
