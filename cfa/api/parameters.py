@@ -12,6 +12,8 @@ from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.inventory import Inventory
 
 MAX_LIMIT = 1_000
+LATEST_TIME = 1e11
+"""Stands in for any later time, for which there may be no date."""
 
 
 def parse_choice(request: web.Request, name: str, allowed: Collection[str]) -> str | None:
@@ -47,7 +49,7 @@ def parse_page(request: web.Request) -> slice:
 def parse_timestamp(request: web.Request, name: str, default: float) -> float:
     """Return the parameter's value as epoch seconds, or ``default`` if it is absent."""
     try:
-        return float(request.query.get(name, default))
+        return min(float(request.query[name]), LATEST_TIME) if name in request.query else default
     except ValueError as error:
         raise web.HTTPBadRequest(text=f"{name} is a number of seconds since 1970") from error
 

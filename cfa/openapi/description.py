@@ -42,6 +42,7 @@ def describe() -> dict[str, Any]:
         "openapi": "3.1.0",
         "info": {
             "title": "fivenines alarm engine",
+            "summary": "The API of an active engine. A standby serves only a part of it.",
             "version": "1",
             "description": "Times are UTC epoch seconds. Later releases may add fields, and values of enumerations.",
         },

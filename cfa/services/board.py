@@ -14,7 +14,7 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from functools import cache, partial
 from itertools import chain, islice
-from math import ceil
+from math import ceil, isnan
 from typing import Any
 
 import msgspec
@@ -159,7 +159,7 @@ class ServiceBoard:
             needs=sorted(self._config.inventory.needed_by(name)),
             kind="store" if name == self._store_name else "service",
             state=STATES[self.state[number]],
-            since=None if np.isnan(since) else since,
+            since=None if isnan(since) else since,
             recovered_at=self._states.recovered_at(number),
             is_unprobed=self._states.is_unprobed(number),
             incidents=[self._incident(each) for each in self._states.open.get(number, ())],

@@ -12,6 +12,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Iterable, Sequence
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
@@ -48,13 +49,7 @@ class AlarmEngineClient:
         self._base_url = (base_url if "://" in base_url else f"http://{base_url}").rstrip("/")
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._timeout_seconds = timeout_seconds
-        # Without a context, urllib would load the system's certificates even for plain HTTP.
-        tls = (
-            verifying_context(None) if self._base_url.startswith("https:") else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        )
-        self._opener = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls)
-        )
+        self._opener = _opener(verifying_context(None)) if self._base_url.startswith("https:") else _plain_opener()
 
     @classmethod
     def from_config(
@@ -211,6 +206,16 @@ class AlarmEngineClient:
                 f"Cannot reach the alarm engine at {self._base_url} ({reason}). "
                 "Start `fivenines up` (or `fivenines cfa run`), or pass --cfa."
             ) from error
+
+
+def _opener(tls: ssl.SSLContext | None) -> urllib.request.OpenerDirector:
+    return urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls))
+
+
+@cache
+def _plain_opener() -> urllib.request.OpenerDirector:
+    """Return one opener for all plain HTTP, because urllib may load the system's certificates for each."""
+    return _opener(None)
 
 
 def first_readable_token(files: Iterable[Path]) -> str | None:

@@ -7,6 +7,9 @@ import msgspec
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.people import Role
 
+Int64 = Annotated[int, msgspec.Meta(ge=-(2**63), le=2**63 - 1)]
+"""A larger number would make every snapshot of the engine fail."""
+
 
 class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The request body of an action on an incident."""
@@ -28,7 +31,7 @@ class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     severity: Severity = "page"
     comment: str = ""
     exclude: bool = False
-    exclusion: int | None = None
+    exclusion: Int64 | None = None
     id: str | None = None
     repeat: Literal["daily", "weekdays", "weekly"] | None = None
     time_zone: str | None = None

@@ -2,6 +2,7 @@
 
 from contextlib import asynccontextmanager
 
+import msgspec
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
@@ -13,6 +14,7 @@ from cfa.openapi.routes import ROUTES
 from cfa.process import Ports, build
 from cfa.standby.pair import PairMember
 from cfa.state.database import StateStore
+from fivenines_core.wire.api.requests import MuteBody
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.incidents.empty_feed import Quiet
 from tests.cfa.openapi import reference
@@ -80,3 +82,12 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
                 assert [
                     f"{path} {e.json_path}: {e.message}" for e in validator.iter_errors(await response.json())
                 ] == []
+
+
+async def test_huge_numbers_break_neither_a_response_nor_the_snapshot(tmp_path) -> None:
+    story = Story({"shop": {}})
+    story.run(1)
+    async with engine_of(story, tmp_path) as built, TestClient(TestServer(built.app)) as client:
+        assert (await (await client.get("/v1/report/outages?since=1e300")).json())["since"] <= 1e11
+    with pytest.raises(msgspec.ValidationError, match="exclusion"):
+        msgspec.convert({"by": "ann", "exclusion": 2**70}, MuteBody)
