@@ -8,7 +8,7 @@ from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.service_routes import ServicesApi
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.io.responses import RequestRejected, json_response
-from fivenines_core.wire.api.requests import NoticeBody
+from fivenines_core.wire.api_requests import NoticeBody
 from fivenines_core.wire.notice import Notice
 
 MAX_NOTICES = 20

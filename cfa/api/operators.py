@@ -22,7 +22,7 @@ from cfa.messages.view import incident_view, message_view
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.time_zones import canonical_time_zone
-from fivenines_core.wire.api.requests import IncidentActionBody, MuteBody
+from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody
 
 MAX_ACTIONS_PER_MINUTE = 120
 STATUS_BY_REASON = {

@@ -7,13 +7,13 @@ from cfa.deployments.gate.decision import GateQuery, GateResponse
 from cfa.openapi import shapes
 from cfa.openapi.shapes import AnyObject, Limit, Names, Offset, Period, Time
 from fivenines_core.wire import public_status
-from fivenines_core.wire.api.history import History
-from fivenines_core.wire.api.incidents import Incident, Incidents, Notifications
-from fivenines_core.wire.api.monitoring import Mute, Mutes
-from fivenines_core.wire.api.reports import Reports
-from fivenines_core.wire.api.requests import IncidentActionBody, MuteBody, NewUser, NoticeBody
-from fivenines_core.wire.api.services import ServiceDetail, Services
-from fivenines_core.wire.api.status import Status
+from fivenines_core.wire.api_history import History
+from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
+from fivenines_core.wire.api_monitoring import Mute, Mutes
+from fivenines_core.wire.api_reports import Reports
+from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody
+from fivenines_core.wire.api_services import ServiceDetail, Services
+from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.incident import IncidentRecord, Severity

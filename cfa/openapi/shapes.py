@@ -4,8 +4,8 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, defstruct
 
-from fivenines_core.wire.api.monitoring import Mute
-from fivenines_core.wire.api.status import Availability
+from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_status import Availability
 from fivenines_core.wire.people import Role, User
 from fivenines_core.wire.service_points import MAX_SERVICES
 

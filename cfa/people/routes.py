@@ -21,7 +21,7 @@ from cfa.state.database import StateStore
 from cfa.state.people_rows import LINK_SECONDS
 from fivenines_core.io.access import READ_METHODS, AccessPolicy
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
-from fivenines_core.wire.api.requests import NewUser
+from fivenines_core.wire.api_requests import NewUser
 from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, SignIn, User
 
 OWN_PROOF_PATHS = ("/v1/sign-in", "/v1/session", "/v1/acknowledge")

@@ -35,7 +35,7 @@ from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
-from fivenines_core.wire.api.services import Job, Service, ServiceIncident
+from fivenines_core.wire.api_services import Job, Service, ServiceIncident
 
 RATE_STEP_SECONDS = 10
 MAX_RANKED = 100

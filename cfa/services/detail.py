@@ -21,7 +21,7 @@ from cfa.statistics.current_cells import current_cells
 from cfa.statistics.objective import cell_verdict
 from cfa.statistics.windows import BAD
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.api.services import (
+from fivenines_core.wire.api_services import (
     Blip,
     Check,
     CheckResult,
@@ -30,7 +30,7 @@ from fivenines_core.wire.api.services import (
     ServiceDetail,
     ZoneCell,
 )
-from fivenines_core.wire.api.status import Cell
+from fivenines_core.wire.api_status import Cell
 
 MAX_LISTED_BLIPS = 20
 RESULTS = ("unknown", "ok", "failing")

@@ -8,7 +8,7 @@ from cfa.services.board import ServiceBoard
 from cfa.services.states import STATES
 from cfa.services.window_counts import windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
-from fivenines_core.wire.api.services import Service
+from fivenines_core.wire.api_services import Service
 
 _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),

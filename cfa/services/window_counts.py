@@ -11,7 +11,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.objective import availability
 from cfa.statistics.windows import BAD, GOOD, Counts
-from fivenines_core.wire.api.status import WindowCounts
+from fivenines_core.wire.api_status import WindowCounts
 
 if TYPE_CHECKING:
     from cfa.detectors.counters.counter_set import CounterSet

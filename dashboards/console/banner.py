@@ -19,8 +19,8 @@ from dataclasses import dataclass
 from dashboards.console import wording
 from dashboards.console.incident import title_of
 from dashboards.console.overview import STALE_AFTER_SECONDS
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.status import Cell, Status
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_status import Cell, Status
 
 JUST_CLOSED_SECONDS = 60.0
 """The matrix covers the last minute, so its failures are attributed to an incident that closed within this time."""

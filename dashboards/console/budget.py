@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from fivenines_core.wire.api.status import Availability, Window
+from fivenines_core.wire.api_status import Availability, Window
 
 WINDOWS = ("5m", "30m", "1h", "6h", "1d", "7d", "30d")
 KINDS = (

@@ -20,8 +20,8 @@ import msgspec
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.api.monitoring import EnginePair, Monitoring
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_monitoring import EnginePair, Monitoring
+from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.ping import PING_PATH, PingRequest
 
 logger = logging.getLogger("dashboards")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from dashboards.console import wording
 from dashboards.console.incident_page import request_of, result_of
 from fivenines_core.model.reasons import phrase_of
-from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import FailureExample
 
 REASONS_MAX = 12

@@ -12,7 +12,7 @@ from itertools import groupby
 from msgspec.structs import replace
 
 from dashboards.console import wording
-from fivenines_core.wire.api.history import Series
+from fivenines_core.wire.api_history import Series
 
 FLOORS = (0.9999, 0.999, 0.995, 0.99, 0.95, 0.9, 0.5, 0.0)
 """The possible lower ends of the availability axis."""

@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 from msgspec.structs import replace
 
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
-from fivenines_core.wire.api.history import History, Series
+from fivenines_core.wire.api_history import History, Series
 
 REFRESH_SECONDS = 4.0
 STALE_SECONDS = 10.0

@@ -7,7 +7,7 @@ import glob
 from dataclasses import dataclass, replace
 
 from dashboards.console import wording
-from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api_incidents import Incident
 
 INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble"})
 """The scope keys of incidents about the alarm engine itself, which no silence covers."""

@@ -11,8 +11,8 @@ from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.services import Service
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.incident import AffectedService, FailureExample, TimelineEntry
 
 SERVICES_MAX = 50

@@ -1,7 +1,7 @@
 """Describe a job that reports by heartbeat, for the console and for ``fivenines status`` (pure)."""
 
 from dashboards.console import wording
-from fivenines_core.wire.api.services import Job
+from fivenines_core.wire.api_services import Job
 
 _CONDITIONS = {
     "new": "Waiting for the first ping",

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from fivenines_core.wire.api.services import ZoneCell
-from fivenines_core.wire.api.status import Cell
+from fivenines_core.wire.api_services import ZoneCell
+from fivenines_core.wire.api_status import Cell
 
 MARKS = {"ok": "✓", "breach": "✕", "not_enough_evidence": "≈", "unobserved": "–"}
 VERDICT_LABELS = {

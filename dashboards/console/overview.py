@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, wording
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.monitoring import Monitoring
-from fivenines_core.wire.api.services import Service, Services
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Monitoring
+from fivenines_core.wire.api_services import Service, Services
 
 HEALTHY_ROWS = 4
 DETAILED_ROWS = 3

@@ -15,10 +15,10 @@ from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineCl
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident import narrowed
 from dashboards.console.rendering import Renderer, View, segment
-from fivenines_core.wire.api.incidents import Incident, Incidents, Notifications
-from fivenines_core.wire.api.monitoring import Mutes
-from fivenines_core.wire.api.services import Service, ServiceDetail, Services
-from fivenines_core.wire.api.status import Status
+from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
+from fivenines_core.wire.api_monitoring import Mutes
+from fivenines_core.wire.api_services import Service, ServiceDetail, Services
+from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 

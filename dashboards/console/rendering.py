@@ -24,7 +24,7 @@ from dashboards.config import ConsoleConfig
 from dashboards.console import graphs, incident, jobs, locations, matrix, overview, service_detail, wording
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from fivenines_core.io.responses import accepts_gzip
-from fivenines_core.wire.api.services import Services
+from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 
 if TYPE_CHECKING:

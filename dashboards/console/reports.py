@@ -4,7 +4,7 @@ from aiohttp import web
 
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
-from fivenines_core.wire.api.reports import Reports
+from fivenines_core.wire.api_reports import Reports
 
 DOWNLOAD_SECONDS = 300.0
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from dashboards.console import overview, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile
-from fivenines_core.wire.api.history import Series
-from fivenines_core.wire.api.services import Check, CheckResult, ServiceComponent, ServiceDetail
-from fivenines_core.wire.api.status import WindowCounts
+from fivenines_core.wire.api_history import Series
+from fivenines_core.wire.api_services import Check, CheckResult, ServiceComponent, ServiceDetail
+from fivenines_core.wire.api_status import WindowCounts
 from fivenines_core.wire.by_location import ByLocation
 
 COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting
 from fivenines_core.model.reasons import phrase_of
-from fivenines_core.wire.api.monitoring import Target
+from fivenines_core.wire.api_monitoring import Target
 
 THIN = "\u202f"
 NOTHING = "–"

@@ -25,8 +25,8 @@ from fivenines.commands.options_operators import (
 )
 from fivenines.commands.views import incident_table, incident_text
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}

@@ -17,10 +17,10 @@ from fivenines.commands.location_table import location_lines
 from fivenines.commands.service_table import STATES, service_lines
 from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, incident_title, render_matrix
 from fivenines_core.model.formatting import duration, local_time
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.monitoring import Monitoring
-from fivenines_core.wire.api.reading import read
-from fivenines_core.wire.api.services import Service, ServiceDetail, ServiceIncident, Services
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Monitoring
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 

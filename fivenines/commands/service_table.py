@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dashboards.console import jobs, wording
 from fivenines.commands.views import format_percent
 from fivenines_core.model.formatting import duration
-from fivenines_core.wire.api.services import Service
+from fivenines_core.wire.api_services import Service
 
 STATES = {
     "failing": ("✖", "bold red"),

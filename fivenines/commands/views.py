@@ -24,11 +24,11 @@ from dashboards.console.incident import notification_summary
 from dashboards.console.incident_page import REASON_TEXTS
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.subject import is_check
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.monitoring import Mute
-from fivenines_core.wire.api.reading import read
-from fivenines_core.wire.api.services import ServiceDetail, ServiceIncident
-from fivenines_core.wire.api.status import Cell, Status, Window
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
+from fivenines_core.wire.api_status import Cell, Status, Window
 from fivenines_core.wire.incident import TimelineEntry
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")

@@ -8,7 +8,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("canary", "cfa", "collector", "dashboards", "fivenines", "fivenines_core")
-DECODERS = (ROOT / "fivenines_core/model/subject.py", ROOT / "fivenines_core/wire/api/incidents.py")
+DECODERS = (ROOT / "fivenines_core/model/subject.py", ROOT / "fivenines_core/wire/api_incidents.py")
 """The second has one comparison of its own, because ``wire`` cannot import ``model``."""
 SUSPECT = re.compile(r'\.CHECK\b|"check"|(partition|split)\("/"|"/" (not )?in ')
 STORED_NAME = re.compile(r"(?<!:)table|scope|service|stored|subject|values")  # ":table" is part of an ARN

@@ -26,8 +26,8 @@ from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.status import render_screen
 from fivenines.commands.views import incident_table, incident_text
-from fivenines_core.wire.api.incidents import Incident as IncidentView
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_incidents import Incident as IncidentView
+from fivenines_core.wire.api_reading import read
 from tests.cfa.incidents.empty_feed import Quiet
 from tests.ports import free_port
 

@@ -20,7 +20,7 @@ from cfa.state.database import StateStore
 from dashboards.console.incident import silence_scope
 from fivenines.embedded.removed import with_removed
 from fivenines_core.io.responses import RequestRejected
-from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.ping import Ping
 from tests.worlds.processes import Process
 from tests.worlds.record import Downtime

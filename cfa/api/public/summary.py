@@ -21,7 +21,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import recovered_at
 from cfa.statistics.spans import Span
 from fivenines_core.wire import public_status as public
-from fivenines_core.wire.api.services import Service
+from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.service_points import MAX_SERVICES
 

@@ -14,7 +14,7 @@ from cfa.openapi.routes import ROUTES
 from cfa.process import Ports, build
 from cfa.standby.pair import PairMember
 from cfa.state.database import StateStore
-from fivenines_core.wire.api.requests import MuteBody
+from fivenines_core.wire.api_requests import MuteBody
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.incidents.empty_feed import Quiet
 from tests.cfa.openapi import reference

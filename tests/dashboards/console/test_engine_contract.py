@@ -18,9 +18,9 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
 from cfa.reports.edition import Edition
 from fivenines.commands.views import incident_table, incident_text, render_banner
-from fivenines_core.wire.api import incidents, monitoring, reports, services
-from fivenines_core.wire.api.reading import read as read_as
-from fivenines_core.wire.api.status import Status
+from fivenines_core.wire import api_incidents, api_monitoring, api_reports, api_services
+from fivenines_core.wire.api_reading import read as read_as
+from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.series import TargetState
 from fivenines_core.wire.troubles import Trouble, TroubleKind
 from tests.cfa import world
@@ -62,12 +62,12 @@ def mismatches(written: inspect.Type, read: inspect.Type, path: str = "$") -> li
 @pytest.mark.parametrize(
     ("written", "read"),
     [
-        (Mute, monitoring.Mute),
-        (FeedState, monitoring.Feed),
-        (TargetState, monitoring.Target),
-        (JobStatus, services.Job),
-        (JourneyRun, services.JourneyRun),
-        (Edition, reports.Report),
+        (Mute, api_monitoring.Mute),
+        (FeedState, api_monitoring.Feed),
+        (TargetState, api_monitoring.Target),
+        (JobStatus, api_services.Job),
+        (JourneyRun, api_services.JourneyRun),
+        (Edition, api_reports.Report),
     ],
 )
 def test_the_consoles_types_accept_the_engines(written: type, read: type) -> None:
@@ -112,7 +112,7 @@ async def test_a_field_that_cannot_be_read_hides_no_incident() -> None:
     assert incident["title"] in listed
     assert "An odd one" in listed
     assert "An odd one" in own
-    both = read_as([incident, odd], list[incidents.Incident])
+    both = read_as([incident, odd], list[api_incidents.Incident])
     assert printed(incident_table(both)).count("PAGE") == 2
     assert "An odd one" in incident_text(both[1])
     assert "2 incidents" in render_banner(read_as(answers["status"], Status), both).plain
@@ -188,14 +188,14 @@ async def test_every_page_and_command_reads_the_live_state(tmp_path) -> None:
 async def assert_readable(readers) -> None:
     """Open every service and incident. The responses must fit the types, with no field left out or text replaced."""
     overview = await readers.fetch("/v1/services")
-    assert msgspec.convert(overview, services.Services).services
+    assert msgspec.convert(overview, api_services.Services).services
     assert "No alarm engine" not in await readers.page("/") + await readers.page("/monitoring")
     assert await readers.status(detail=True)
     for name in (row["name"] for row in overview["services"]):
-        msgspec.convert(await readers.fetch(f"/v1/services/{name}"), services.ServiceDetail)
+        msgspec.convert(await readers.fetch(f"/v1/services/{name}"), api_services.ServiceDetail)
         for text in (await readers.page(f"/services/{name}"), await readers.status(name), await readers.status()):
             assert name in text
-    listed = msgspec.convert(await readers.fetch("/v1/incidents?limit=1000"), incidents.Incidents).incidents
+    listed = msgspec.convert(await readers.fetch("/v1/incidents?limit=1000"), api_incidents.Incidents).incidents
     assert listed
     for incident in listed:
         page, shown = await readers.incident(incident.id)

@@ -7,8 +7,8 @@ from rich.console import Console
 
 from fivenines.commands.overview import render_overview
 from fivenines.commands.views import render_matrix
-from fivenines_core.wire.api.reading import read
-from fivenines_core.wire.api.status import Cell
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_status import Cell
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from tests.cfa.detectors.checks.story import Story

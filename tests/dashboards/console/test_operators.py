@@ -3,8 +3,8 @@
 import aiohttp
 
 from dashboards.console import incident
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_reading import read
 from tests.dashboards import samples
 from tests.dashboards.conftest import console
 

@@ -12,7 +12,7 @@ from cfa.messages.view import incident_view
 from cfa.services.history import steps_between
 from dashboards.console import incident, incident_page
 from fivenines_core.model.formatting import budget_percent, duration, local_time
-from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api_incidents import Incident
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.messages.scenarios import notifications

@@ -10,7 +10,7 @@ from rich.console import Console, RenderableType
 
 from dashboards.console import overview
 from fivenines.commands.overview import render_service_detail
-from fivenines_core.wire.api.services import Service
+from fivenines_core.wire.api_services import Service
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import row
 from tests.dashboards.samples import NOW, state

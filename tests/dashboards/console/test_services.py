@@ -9,10 +9,10 @@ from msgspec import convert
 
 from dashboards.console import graphs, incident, overview
 from dashboards.console.mute_form import MuteForm, to_request_body
-from fivenines_core.wire.api.history import IncidentSpan, Series
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.monitoring import Monitoring
-from fivenines_core.wire.api.services import Service, Services
+from fivenines_core.wire.api_history import IncidentSpan, Series
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Monitoring
+from fivenines_core.wire.api_services import Service, Services
 from tests.dashboards.sample_services import listing, outage, row
 from tests.dashboards.samples import NOW, state
 

@@ -5,8 +5,8 @@ import pytest
 from cfa.incidents.silence import Mute
 from dashboards.console.incident import silence_scope, silence_severity, silence_text
 from dashboards.console.mute_form import MuteForm, to_request_body
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import AffectedService
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START, ZONES

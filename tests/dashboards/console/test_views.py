@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from dashboards.console import banner, budget, evidence, matrix
 from fivenines.commands.views import describe_slow_detection
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.reading import read
-from fivenines_core.wire.api.status import Cell, Status, Window
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_status import Cell, Status, Window
 from tests.dashboards import samples
 
 

@@ -16,8 +16,8 @@ from cfa.config import CfaConfig
 from collector.config import CollectorConfig
 from fivenines.cli import app
 from fivenines.commands.views import incident_text
-from fivenines_core.wire.api.incidents import Incident as IncidentView
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_incidents import Incident as IncidentView
+from fivenines_core.wire.api_reading import read
 from tests.cfa.shell_world import incident
 from tests.ports import free_port
 

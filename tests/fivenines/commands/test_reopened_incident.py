@@ -1,8 +1,8 @@
 """An incident that was reopened, on the console and in the terminal."""
 
 from fivenines.commands.views import incident_table, incident_text
-from fivenines_core.wire.api.incidents import Incident as IncidentView
-from fivenines_core.wire.api.reading import read
+from fivenines_core.wire.api_incidents import Incident as IncidentView
+from fivenines_core.wire.api_reading import read
 from tests.cfa.detectors.checks.story import Story, down
 from tests.dashboards.console.page_support import pages
 from tests.dashboards.engine_answers import answers_of

@@ -3,7 +3,7 @@
 import pytest
 
 from fivenines.commands.service_table import service_lines
-from fivenines_core.wire.api.services import Job, Service
+from fivenines_core.wire.api_services import Job, Service
 
 AT = 1_700_000_000.0
 PROBES = {"name": "shop", "state": "ok", "objective": 0.999, "availability": 0.5, "full_budget_remaining": 0.25}

@@ -7,7 +7,7 @@ from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin, get
 
 import msgspec
 
-from fivenines_core.wire.api.incidents import Incident
+from fivenines_core.wire.api_incidents import Incident
 
 T = TypeVar("T")
 _field_types = cache(get_type_hints)

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from fivenines_core.wire.api.reading import read
-from fivenines_core.wire.api.services import Services
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import Services
 
 
 def test_new_values_are_kept_and_an_incidents_odd_field_is_left_out() -> None:

@@ -2,9 +2,9 @@
 
 import msgspec
 
-from fivenines_core.wire.api.incidents import Incident
-from fivenines_core.wire.api.monitoring import Monitoring
-from fivenines_core.wire.api.status import Cell, WindowCounts
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Monitoring
+from fivenines_core.wire.api_status import Cell, WindowCounts
 from fivenines_core.wire.steps import TimedStep
 
 

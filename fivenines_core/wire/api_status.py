@@ -2,7 +2,7 @@
 
 import msgspec
 
-from fivenines_core.wire.api.monitoring import Health, Target
+from fivenines_core.wire.api_monitoring import Health, Target
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
