@@ -11,7 +11,7 @@ import pickle
 import sys
 import time
 from asyncio.subprocess import PIPE
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import Awaitable, Callable
 
 import msgspec
 
@@ -99,17 +99,8 @@ class BackupSchedule:
         with contextlib.suppress(OSError, ValueError):
             self._last = msgspec.json.decode(self._path.read_bytes(), type=LastBackup)
 
-    @contextlib.asynccontextmanager
-    async def running(self) -> AsyncIterator[None]:
-        """Follow the schedule during the block."""
-        task = asyncio.create_task(self._run(), name="backup")
-        try:
-            yield
-        finally:
-            task.cancel()
-            await asyncio.wait([task])
-
-    async def _run(self) -> None:
+    async def run(self) -> None:
+        """Follow the schedule until cancelled."""
         while True:
             await asyncio.sleep(POLL_SECONDS)
             await self.step()

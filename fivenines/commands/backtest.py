@@ -23,8 +23,9 @@ from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.feeds.rebuilding import EntrySequencer
 from cfa.incidents.incident import Incident
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.backtest_policy import apply_policy
+from fivenines.commands.errors import exit_on_error
 from fivenines.commands.options import (
     FINDING,
     ConfigOption,
@@ -81,11 +82,9 @@ def backtest(
     backtests = [Backtest("current", settings.cfa, since=since, until=until)]
     if policy is not None:
         backtests.append(Backtest("new", _load_policy(settings.cfa, policy), since=since, until=until))
-    try:
+    with exit_on_error("backtest", OSError, ValueError, aiohttp.ClientError, FeedUnavailable):
         recorded = _recorded_incidents(settings, since, until, offline=offline)
         original_ratio = asyncio.run(_replay(settings, backtests, since, until, offline=offline))
-    except (OSError, ValueError, aiohttp.ClientError, EngineUnreachable, FeedUnavailable) as error:
-        fail(f"fivenines backtest: {error}")
     results = [run.result(recorded) for run in backtests]
     if not results[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")

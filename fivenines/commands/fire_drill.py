@@ -6,8 +6,9 @@ from typing import Annotated, Any
 
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, load_effective_config, print_json
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.errors import exit_on_error
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, load_effective_config, print_json
 from fivenines.commands.options_operators import ByOption, CfaOption, operator_client, operator_name
 from fivenines_core.model.inventory import Inventory
 
@@ -31,11 +32,9 @@ def page(
     Example: fivenines drill page --now
     """
     client = operator_client(config, cfa)
-    try:
+    with exit_on_error("drill page"):
         drill_id = client.begin_fire_drill(operator_name(by))["id"] if now else None
         response = client.fire_drills() if drill_id is None else _wait_for_result(client, drill_id)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines drill page: {error}")
     drills = response["drills"] if drill_id is None else response["drills"][:1]
     if as_json:
         print_json({**response, "drills": drills})

@@ -11,6 +11,7 @@ import typer
 
 from cfa.deployments.gate.decision import BAKE_SECONDS, TOLERANCE, percent
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.errors import exit_on_error
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
 from fivenines.commands.options_operators import CfaOption, escape_invalid_utf8
 from fivenines.commands.times import parse_duration_option, parse_time_option
@@ -66,10 +67,8 @@ def gate(
     if since is not None:
         query["since"] = _parse_since(since)
     client = AlarmEngineClient.from_config(load_effective_config(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
-    try:
+    with exit_on_error("gate"):
         response = _wait_for_decision(client, query, parse_duration_option("--wait", wait) if wait else 0.0)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines gate: {error}")
     _print_decision(response, as_json)
     raise typer.Exit(EXIT_STATUS[response["decision"]])
 

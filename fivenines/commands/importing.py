@@ -12,7 +12,7 @@ from fivenines.commands.options import FINDING, JsonOption, fail, print_json
 from fivenines.config import ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import NotEditable, add_sections
 from fivenines.config.includes import Includes
-from fivenines.config.origin import Purpose
+from fivenines.config.origin import NO_COMPONENT
 from fivenines.config.written_secrets import written_secret
 from fivenines.importing.model import Findings, Settings
 from fivenines.importing.plan import plan_additions
@@ -23,7 +23,6 @@ from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.plain_text import one_line
 
-_WITHOUT_VARIABLES = Purpose(needs=())
 _NOTHING_FOUND = (
     "fivenines import: no checks found. It reads a Gatus configuration, a blackbox.yml together with its "
     "prometheus.yml or Probe resources, an .upptimerc.yml, Uptime Kuma's kuma.db or JSON backup, and a list or CSV "
@@ -95,7 +94,7 @@ def _read_existing(path: Path) -> tuple[str, Settings]:
 
     try:
         text = read_config_text(path) if path.exists() else ""
-        parse(text, str(path), _WITHOUT_VARIABLES)
+        parse(text, str(path), NO_COMPONENT)
     except ConfigError as error:
         fail(f"Nothing is imported. Fix {path} first, or name another file with --config:\n{error}")
     return text, plain(Includes(dict(os.environ)).parse(text, path))
@@ -104,7 +103,7 @@ def _read_existing(path: Path) -> tuple[str, Settings]:
 def _find_problem(sections: Settings) -> str | None:
     """Return the first problem of a file with these sections, without its position."""
     try:
-        parse(add_sections("", sections), "import", _WITHOUT_VARIABLES)
+        parse(add_sections("", sections), "import", NO_COMPONENT)
     except (ConfigError, NotEditable) as error:
         return "fivenines does not accept it: " + re.sub(r"^import:\d+: (\S+: )?", "", str(error).splitlines()[0])
     return None
@@ -114,7 +113,7 @@ def _extended(path: Path, text: str, additions: Settings) -> str:
     """Return the file's new text; exit if it would not be valid."""
     try:
         result = add_sections(text, additions)
-        parse(result, str(path), _WITHOUT_VARIABLES)
+        parse(result, str(path), NO_COMPONENT)
     except NotEditable as error:
         fail(f"{path} cannot be edited safely: {error}. Import into a new file with --config, and include that.")
     except ConfigError as error:

@@ -16,6 +16,7 @@ import typer
 from cfa.incidents.recurrence import Repeat
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
+from fivenines.commands.errors import exit_on_error
 from fivenines.commands.name_checks import AnywayOption, check_scope
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
 from fivenines.commands.options_operators import (
@@ -32,9 +33,11 @@ from fivenines.commands.options_operators import (
     operator_name,
     parse_scope,
     parse_time_span,
+    print_ended,
+    print_mutes,
 )
 from fivenines.commands.times import format_time_range
-from fivenines.commands.views import format_recurrence, mute_text
+from fivenines.commands.views import format_recurrence
 from fivenines_core.model.time_zones import canonical_time_zone
 
 _COUNTS_EXCLUDED = (
@@ -126,18 +129,8 @@ def list_(
 
     Example: fivenines maintenance list
     """
-    try:
-        windows = operator_client(config, cfa).mutes("maintenance", everything=everything)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines maintenance list: {error}")
-    if as_json:
-        print_json(windows)
-        return
-    zone = load_effective_config(config).cfa.time_zone
-    for window in windows:
-        typer.echo(mute_text(window, zone))
-    if not windows:
-        typer.echo("No maintenance.")
+    with exit_on_error("maintenance list"):
+        print_mutes("maintenance", config, cfa, everything=everything, as_json=as_json)
 
 
 @maintenance.command()
@@ -153,16 +146,11 @@ def expire(
 
     Example: fivenines maintenance expire m-1f2e3d4c
     """
-    try:
+    with exit_on_error("maintenance expire", CollectorUnreachable, LedgerRequestFailed):
         ended = operator_client(config, cfa).expire("maintenance", name, operator_name(by))
         if ended["exclusion"] is not None:
             _shorten_exclusion(config, ended, operator_name(by))
-    except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
-        fail(f"fivenines maintenance expire: {error}")
-    if as_json:
-        print_json(ended)
-    else:
-        typer.echo(f"{name} has ended")
+    print_ended(name, ended, as_json=as_json)
 
 
 def _exclude_window(config: Path | None, request: dict[str, Any], scope: dict[str, str]) -> int:

@@ -5,8 +5,9 @@ from typing import Any
 
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.errors import exit_on_error
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
 
 
 def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_json: JsonOption = False) -> None:
@@ -17,10 +18,8 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
     Example: fivenines mitigation
     """
     cfa = load_effective_config(config).cfa
-    try:
+    with exit_on_error("mitigation"):
         response = AlarmEngineClient.from_config(cfa).mitigation()
-    except EngineUnreachable as error:
-        fail(f"fivenines mitigation: {error}")
     if as_json:
         return print_json(response)
     hooks = ", ".join(f"{hook['name']} (for a {hook['on']})" for hook in response["hooks"]) or "none"

@@ -5,8 +5,8 @@ from typing import Annotated
 
 import typer
 
-from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.commands.errors import exit_on_error
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -37,10 +37,8 @@ def add(
 
     Example: fivenines notice add "Card payments are delayed." --service shop
     """
-    try:
+    with exit_on_error("notice add"):
         posted = operator_client(config, cfa).post_notice(operator_name(by), escape_invalid_utf8(text), service or ())
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines notice add: {error}")
     published = load_effective_config(config).console.published
     if service and published and set(service).isdisjoint(published):
         typer.echo("Warning: the notice is not shown, as console.public_services has none of its services.", err=True)
@@ -62,10 +60,8 @@ def list_(
 
     Example: fivenines notice list
     """
-    try:
+    with exit_on_error("notice list"):
         notices = operator_client(config, cfa).notices(everything=everything)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines notice list: {error}")
     if as_json:
         print_json(notices)
         return
@@ -91,10 +87,8 @@ def end(
 
     Example: fivenines notice end n-1f2e3d4c
     """
-    try:
+    with exit_on_error("notice end"):
         ended = operator_client(config, cfa).expire("notices", name, operator_name(by))
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines notice end: {error}")
     if as_json:
         print_json(ended)
     else:

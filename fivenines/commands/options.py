@@ -14,7 +14,7 @@ from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
 from fivenines.config import Config, ConfigError, load
-from fivenines.config.origin import Purpose
+from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
 from fivenines_core.io.validation_errors import format_error_list
@@ -109,7 +109,7 @@ def _warn_once(warning: str) -> None:
 
 
 def _load_running(running: Running) -> Config:
-    return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=Purpose(needs=()))
+    return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=NO_COMPONENT)
 
 
 def load_region_configs(path: Path | None) -> dict[str, Config]:

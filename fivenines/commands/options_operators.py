@@ -5,13 +5,14 @@ import re
 import time
 from datetime import UTC, tzinfo
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
-from fivenines.commands.options import fail, load_effective_config
+from fivenines.commands.options import fail, load_effective_config, print_json
 from fivenines.commands.times import parse_duration_option, parse_planned_time
+from fivenines.commands.views import mute_text
 from fivenines.embedded import secrets
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
@@ -88,3 +89,23 @@ def parse_time_span(lasts: str | None, start: str | None, end: str | None, zone:
     if end is not None:
         return fields | {"ends_at": parse_planned_time("--end", end, zone, now, fields.get("starts_at", now))}
     return fields | {"for_seconds": parse_duration_option("--for", lasts or "")}
+
+
+def print_mutes(
+    kind: Literal["silences", "maintenance"], config: Path | None, url: str | None, *, everything: bool, as_json: bool
+) -> None:
+    """List the silences or the maintenance windows; with ``everything``, also those that have ended."""
+    mutes = operator_client(config, url).mutes(kind, everything=everything)
+    if as_json:
+        print_json(mutes)
+    else:
+        zone = load_effective_config(config).cfa.time_zone
+        typer.echo("\n".join(mute_text(mute, zone) for mute in mutes) or f"No {kind}.")
+
+
+def print_ended(name: str, mute: object, *, as_json: bool) -> None:
+    """Confirm that a silence or a maintenance window has ended."""
+    if as_json:
+        print_json(mute)
+    else:
+        typer.echo(f"{name} has ended")

@@ -23,7 +23,7 @@ from fivenines.commands.progress import spinner
 from fivenines.commands.times import parse_duration_option
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations, endpoint_locations
-from fivenines.config.origin import Purpose
+from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines_core.model.plain_text import shorten
 
 RETRY_SECONDS, WRITING_RETRY_SECONDS, PROGRESS_SECONDS = 2.0, 20.0, 10.0
@@ -75,7 +75,7 @@ def _targets(canary: CanarySection) -> list[Kind | EndpointConfig]:
 
 def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySection, list[Case]]:
     """Return the configuration, the part to test and what is skipped. Only that part's variables must be set."""
-    outline = load_config_or_exit(path, purpose=Purpose(needs=()))
+    outline = load_config_or_exit(path, purpose=NO_COMPONENT)
     owners, tree = list(map(_service_of, _targets(outline.canary))), outline.origin.tree
     known = dict.fromkeys((*outline.cfa.inventory.services, *owners))
     if not known:

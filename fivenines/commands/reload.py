@@ -19,7 +19,7 @@ from fivenines.commands.options import (
 )
 from fivenines.commands.rollout import wait_for_rollout
 from fivenines.config import Config, ConfigError, default_file, load, parse, read_config_text
-from fivenines.config.origin import Purpose
+from fivenines.config.origin import NO_COMPONENT
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, find_reload_sockets, send_reload_request
 
 
@@ -75,7 +75,7 @@ def _reload_all(paths: list[Path], file: str | None) -> list[ReloadOutcome]:
 def _find_state_dir(path: Path | None) -> Path:
     """Return ``state_dir`` even if the rest of the file is invalid, so the processes can record the failed reload."""
     with contextlib.suppress(ConfigError):
-        return load(path, Purpose(needs=())).state_dir
+        return load(path, NO_COMPONENT).state_dir
     with contextlib.suppress(ConfigError):
         text = read_config_text(path or default_file() or Path("fivenines.yaml"))
         return parse("\n".join(re.findall(r"^state_dir:.*", text, re.MULTILINE)), "").state_dir

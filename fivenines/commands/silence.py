@@ -5,9 +5,9 @@ from zoneinfo import ZoneInfo
 
 import typer
 
-from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.commands.errors import exit_on_error
 from fivenines.commands.name_checks import AnywayOption, check_scope
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -22,9 +22,10 @@ from fivenines.commands.options_operators import (
     operator_name,
     parse_scope,
     parse_time_span,
+    print_ended,
+    print_mutes,
 )
 from fivenines.commands.times import format_time_range
-from fivenines.commands.views import mute_text
 
 silence = typer.Typer(
     help="Mute notifications about known problems. Monitoring and recording continue.\n\nExample: fivenines silence add --scope zone=az1 --for 1h",
@@ -64,12 +65,10 @@ def add(
     zone = ZoneInfo(settings.cfa.time_zone)
     request |= parse_time_span(lasts, start, end, zone) | {"operations": [only] if only else []}
     client = operator_client(config, cfa)
-    try:
+    with exit_on_error("silence add"):
         if not anyway:
             check_scope(request["scope"], client, settings)
         created = client.mute("silences", request)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines silence add: {error}")
     if as_json:
         print_json(created)
     else:
@@ -89,18 +88,8 @@ def list_(
 
     Example: fivenines silence list --all
     """
-    try:
-        silences = operator_client(config, cfa).mutes("silences", everything=everything)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines silence list: {error}")
-    if as_json:
-        print_json(silences)
-        return
-    zone = load_effective_config(config).cfa.time_zone
-    for entry in silences:
-        typer.echo(mute_text(entry, zone))
-    if not silences:
-        typer.echo("No silences.")
+    with exit_on_error("silence list"):
+        print_mutes("silences", config, cfa, everything=everything, as_json=as_json)
 
 
 @silence.command()
@@ -116,11 +105,6 @@ def expire(
 
     Example: fivenines silence expire s-1f2e3d4c
     """
-    try:
+    with exit_on_error("silence expire"):
         ended = operator_client(config, cfa).expire("silences", name, operator_name(by))
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines silence expire: {error}")
-    if as_json:
-        print_json(ended)
-    else:
-        typer.echo(f"{name} has ended")
+    print_ended(name, ended, as_json=as_json)

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 import typer
 
-from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.commands.errors import exit_on_error
 from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.options_operators import CfaOption, escape_invalid_utf8, operator_client
 from fivenines.commands.output import align_columns
@@ -88,7 +88,5 @@ def _row(user: dict[str, Any]) -> tuple[str, ...]:
 def _request(
     config: Path | None, url: str | None, method: str, name: str = "", fields: dict[str, Any] | None = None
 ) -> dict[str, Any]:
-    try:
+    with exit_on_error("users"):
         return operator_client(config, url).users(method, name, fields)
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines users: {error}")

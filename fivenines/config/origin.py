@@ -10,20 +10,27 @@ from fivenines_core.model.masking import Secret
 
 @dataclass(frozen=True)
 class Purpose:
-    """The use of a loaded configuration, which decides whether an unset variable is an error.
+    """What a process loads the file for, which decides which of its ``${VARIABLES}`` must be set.
 
-    Only the variables that the sections in ``needs`` use must be set; None means all. ``saved_variables`` returns, for
-    a state directory, values for those that the environment lacks. ``zone`` is the only one of ``canary.zones``
-    whose canary runs here; None means all of them. No variable under a path in ``unused`` is needed.
+    Machines share one file, but not their secrets. ``fivenines canary run --zone az1`` loads it with
+    ``Purpose(needs=("canary",), zone="az1")``: an unset password of one of that zone's checks is an error, but the
+    pager's unset key is not.
     """
 
     needs: Collection[str] | None = None
+    """The sections whose variables must be set; None means all. Those that every section reads are always needed."""
     saved_variables: Callable[[Path], Mapping[str, str]] | None = None
+    """Reads the values that ``up`` saved in a state folder. They stand in for those that the environment lacks."""
     zone: str | None = None
+    """The only zone whose canary runs here; None means all of ``canary.zones``."""
     unused: Collection[KeyPath] = ()
+    """Parts of the file whose variables are not needed, such as the services that ``fivenines test`` leaves out."""
 
 
 EVERYTHING = Purpose()
+"""For a process that runs all components."""
+NO_COMPONENT = Purpose(needs=())
+"""For a command that only looks at the settings."""
 
 
 @dataclass(frozen=True)

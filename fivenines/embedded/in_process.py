@@ -12,7 +12,6 @@ from pathlib import Path
 from prometheus_client import disable_created_metrics
 
 from canary.running.live_config import LiveConfig
-from fivenines.backup.schedule import BackupSchedule
 from fivenines.config import Config, with_renames
 from fivenines.config.successors import as_saved, keep_names, rename_hints
 from fivenines.embedded import preflight, secrets, used_folder
@@ -30,6 +29,7 @@ from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
+from fivenines_core.io.restarts import keep_running
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import ListenAddress, listener_url
 from fivenines_core.wire.troubles import TroubleKind
@@ -59,15 +59,32 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
-        backups = BackupSchedule(lambda: reloader.config)
         async with (
             announcing_unusable_destinations(reloader),
             _MonitoringComponents(config, resolved, listen).running(reloader),
-            backups.running(),
+            _taking_backups(reloader),
         ):
             used_folder.remember_files(resolved)
             release_free_memory()
             yield resolved
+
+
+@contextlib.asynccontextmanager
+async def _taking_backups(reloader: Reloader) -> AsyncIterator[None]:
+    """Follow the schedule of backups during the block, from the time that the configuration first has one."""
+
+    async def follow_schedule() -> None:
+        await reloader.wait_for(lambda config: config.backup is not None)
+        from fivenines.backup.schedule import BackupSchedule  # noqa: PLC0415
+
+        await BackupSchedule(lambda: reloader.config).run()
+
+    task = asyncio.create_task(keep_running("backup", follow_schedule), name="backup")
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
 
 
 def _prepare_folder(reloader: Reloader, state_dir: Path) -> Config:

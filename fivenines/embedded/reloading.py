@@ -83,6 +83,13 @@ class Reloader:
         self._apply_overrides, self._print_progress = amend, say
         self._hangup = asyncio.Event()
         self._lock = asyncio.Lock()
+        self._reloaded = asyncio.Event()
+
+    async def wait_for(self, condition: Callable[[Config], bool]) -> None:
+        """Wait until the configuration in effect meets ``condition``."""
+        while not condition(self.config):
+            self._reloaded.clear()
+            await self._reloaded.wait()
 
     def catch_sighup(self) -> None:
         """Install the SIGHUP handler. Call this before the components start, so that an early SIGHUP is kept."""
@@ -149,7 +156,10 @@ class Reloader:
 
     async def _follow_registry(self, runner: ComponentRunner) -> None:
         """Apply each change of the joined locations, made by a command or by the other gateway of a pair."""
-        registry = CachedRegistry(self.config.gateway_folder)
+        folder = self.config.gateway_folder
+        registry = CachedRegistry(folder)
+        while not os.path.exists(folder.path):  # noqa: PTH110, ASYNC110, ASYNC240 - Path.exists raises without permission
+            await asyncio.sleep(REGISTRY_POLL_SECONDS * 8)  # no gateway has ever run here, so no canary is waiting
         while True:
             await asyncio.sleep(REGISTRY_POLL_SECONDS)
             names = registry().names
@@ -219,6 +229,7 @@ class Reloader:
             reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
             self.config = new_config
+            self._reloaded.set()
             return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings, edited=edited)
         gc.collect()  # closes the files and locks of a partly constructed component
         old = await asyncio.to_thread(runner.resolve, self.config)

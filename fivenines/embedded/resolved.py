@@ -12,7 +12,7 @@ import msgspec
 
 from fivenines.clients.running import RUNNING, Running
 from fivenines.config import Config, load
-from fivenines.config.origin import Purpose
+from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.shorthand import Watched
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.durable_files import replacing
@@ -62,7 +62,7 @@ def read_resolved(config: Config) -> Config:
         same = (config.state_dir / GIVEN).read_text(encoding="utf-8") == _serialize(config)
     except (FileNotFoundError, PermissionError):  # missing, or owned by another user
         return config
-    return load(config.state_dir / RESOLVED, Purpose(needs=())) if same else config
+    return load(config.state_dir / RESOLVED, NO_COMPONENT) if same else config
 
 
 def saved_variables(state_dir: Path) -> dict[str, str]:

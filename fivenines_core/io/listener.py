@@ -241,16 +241,15 @@ class _Listener:
         return bool(evictable)
 
     def sweep(self) -> None:
-        """Close the connections that have been idle for too long, now and then every second."""
-        self._next_sweep = self.loop.call_later(1.0, self.sweep)
-        now = self.loop.time()
-        for connection in [
-            connection
-            for connection in self.connections
-            if connection.request is None and now - connection.since > connection.idle_seconds
-        ]:
-            self.options.on_dropped("idle")
-            connection.drop()
+        """Close the connections that have been idle for too long, and run again when the next one can be."""
+        now, next_in = self.loop.time(), min(self.options.request_seconds, KEEPALIVE_SECONDS)
+        for connection in [connection for connection in self.connections if connection.request is None]:
+            if (remaining := connection.since + connection.idle_seconds - now) < 0:
+                self.options.on_dropped("idle")
+                connection.drop()
+            else:
+                next_in = min(next_in, remaining)
+        self._next_sweep = self.loop.call_later(max(1.0, next_in), self.sweep)
 
     async def close(self) -> None:
         _ALL_LISTENERS.discard(self)

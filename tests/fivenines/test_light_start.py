@@ -26,7 +26,8 @@ def test_status_imports_neither_the_configuration_nor_a_server() -> None:
 
 @pytest.mark.slow
 def test_up_imports_nothing_for_the_demo_the_history_or_pages_that_nobody_has_opened() -> None:
-    unwanted = {"cryptography", "pyarrow", "jinja2", "rich", "botocore", "fivenines.practice.demo.stack"}
+    unwanted = {"cryptography", "pyarrow", "jinja2", "rich", "botocore", "fivenines.practice", "cluster.storage"}
+    unwanted |= {"fivenines.backup", "fivenines.embedded.gateway", "fivenines.embedded.auto_reload"}
     assert not imported_by("fivenines.commands.up", *PROGRAMS) & unwanted
 
 
