@@ -15,14 +15,12 @@ from typing import TypeVar
 
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
+from fivenines.commands.incident_lines import print_incident_changes
 from fivenines.commands.options import load_config_or_exit, print_warnings, require_runnable_checks
 from fivenines.config.origin import EVERYTHING
-from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader, file_to_reload
 from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.systemd import SystemdNotifier
-from fivenines.embedded.wiring import with_read_token
 from fivenines_core.io.optional_output import make_output_optional
 
 Running = TypeVar("Running")
@@ -76,35 +74,10 @@ async def run_in_foreground(
             greet(instance)
             with systemd.ready():
                 if quiet or not sys.stdout.isatty():
-                    await _print_incident_changes(reloader, since, stop)
+                    await print_incident_changes(reloader, since, stop, print_progress)
                 else:
                     from fivenines.commands.live_status import show_live_status  # noqa: PLC0415 - 3 MB
 
                     await show_live_status(reloader, stop)
             print_progress("stopping")
     print_progress("stopped; nothing is left running")
-
-
-async def _print_incident_changes(reloader: Reloader, since: float, stop: asyncio.Event) -> None:
-    """Print a line whenever an incident opens, changes severity or closes."""
-    last_states: dict[str, tuple[str, str]] = {}
-    while not stop.is_set():
-        monitored_regions = {
-            name: region_config
-            for name, region_config in region_configs(with_read_token(reloader.config)).items()
-            if not is_witness(region_config)
-        }
-        for name, config in monitored_regions.items():
-            prefix = f"{name}: " if len(monitored_regions) > 1 else ""
-            with contextlib.suppress(EngineUnreachable):
-                for incident in await asyncio.to_thread(
-                    AlarmEngineClient.from_config(config.cfa).incidents, "all", since
-                ):
-                    current = (incident["state"], incident["severity"])
-                    if last_states.get(prefix + incident["id"]) != current:
-                        last_states[prefix + incident["id"]] = current
-                        print_progress(
-                            f"{prefix}incident {incident['state']} ({incident['severity']}): {incident['title']}"
-                        )
-        with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(stop.wait(), 1.0)

@@ -15,7 +15,7 @@ import msgspec
 from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError
 from pydantic.json_schema import SkipJsonSchema
 
-from canary.kinds.registry import CanarySection
+from canary.kinds.registry import KINDS, CanarySection
 from cfa.config import CfaConfig
 from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
@@ -50,6 +50,10 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.masking import Secret, register_secrets
 from fivenines_core.model.settings import Folder, Holds, Host, NeededBy, Reload, TokenFile, Url
 from fivenines_core.model.subject import owner_of
+
+# Three models hold checks. They share a kind's schema only if it is built first, which saves 1 MB.
+for _kind in KINDS.values():
+    _kind.model_rebuild()
 
 
 class TrafficConfig(BaseModel):

@@ -158,7 +158,7 @@ class Reloader:
         """Apply each change of the joined locations, made by a command or by the other gateway of a pair."""
         folder = self.config.gateway_folder
         registry = CachedRegistry(folder)
-        while not os.path.exists(folder.path):  # noqa: PTH110, ASYNC110, ASYNC240 - Path.exists raises without permission
+        while not os.path.exists(folder.path):  # noqa: PTH110, ASYNC240 - Path.exists raises without permission
             await asyncio.sleep(REGISTRY_POLL_SECONDS * 8)  # no gateway has ever run here, so no canary is waiting
         while True:
             await asyncio.sleep(REGISTRY_POLL_SECONDS)
