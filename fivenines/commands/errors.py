@@ -10,7 +10,7 @@ from fivenines.commands.output import fail
 @contextlib.contextmanager
 def exit_on_error(command: str, *also: type[Exception]) -> Iterator[None]:
     """Print an error of the alarm engine, or one of ``also``, after the command's name, and exit with status 2."""
-    errors = (EngineUnreachable, RequestRejected, *also)
+    errors: tuple[type[Exception], ...] = (EngineUnreachable, RequestRejected, *also)
     try:
         yield
     except errors as error:
