@@ -1,1 +1,1 @@
-"""Integrity checks of the ledger, its Parquet history and the bulk counters, run by ``fivenines ledger verify``."""
+"""The ledger's integrity check, and the report that :mod:`collector.verify` fills from all such checks."""

@@ -1,1 +1,1 @@
-"""Export the ledger's counts as cumulative Prometheus series, for scraping or by remote write."""
+"""Export the ledger's counts as cumulative Prometheus series by remote write."""

@@ -22,7 +22,7 @@ class BodyReader:
             )
         body = bytearray()
         try:
-            async with asyncio.timeout(seconds):
+            async with asyncio.timeout(None if request.content.is_eof() else seconds):
                 async for chunk in request.content.iter_any():
                     self._bytes_in_flight += len(chunk)
                     body += chunk

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator
+from itertools import compress
 
 from fivenines_core.wire.observation import Observation, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading
@@ -29,9 +30,8 @@ def response_seconds(reading: Reading) -> Iterator[int]:
     """
     if reading.counts.get(Outcome.SUCCESS) and not reading.latency:
         yield reading.at
-    for bound_ms, count in zip(LATENCY_BOUNDS_MS, reading.latency, strict=False):
-        if count:
-            yield reading.at + int(bound_ms // 1000)
+    for bound_ms in compress(LATENCY_BOUNDS_MS, reading.latency):
+        yield reading.at + int(bound_ms // 1000)
     for failure in reading.failures:
         if got_response(failure) and math.isfinite(ended := failure.at + failure.total_ms / 1000):
             yield int(ended)

@@ -24,7 +24,7 @@ from collector.ingest.cut_off import CutOffDetector
 from collector.ingest.responses import MIN_CUT_SECONDS, START_MARGIN_SECONDS, got_response, response_seconds
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, Observation, Outcome, Vantage
+from fivenines_core.wire.observation import BAD, Level, Observation, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Unobserved
 
 NO_UPLINK = "no_uplink"
@@ -109,7 +109,7 @@ class _CheckHistory:
     def record(self, reading: Reading) -> None:
         """Add a reading. Readings may arrive out of order, because a timeout is reported long after its start."""
         at = reading.at
-        if any(count and outcome.is_bad for outcome, count in reading.counts.items()):
+        if any(map(reading.counts.get, BAD)):
             self._record_failure(at)
         elif reading.counts.get(Outcome.SUCCESS):
             self.first_success, self.last_success = min(self.first_success, at), max(self.last_success, at)

@@ -36,7 +36,7 @@ PRAGMAS: tuple[str, ...] = (
     "PRAGMA synchronous = FULL",
     "PRAGMA fullfsync = ON",  # macOS would otherwise leave commits in the drive's cache
     "PRAGMA busy_timeout = 5000",
-    "PRAGMA cache_size = -16000",
+    "PRAGMA cache_size = -4000",  # in KiB; a larger cache fills up with feed pages that are never read again
     "PRAGMA journal_size_limit = 8388608",
     # Some builds overwrite every deleted page with zeros, which doubles the writes for the feed.
     "PRAGMA secure_delete = FAST",

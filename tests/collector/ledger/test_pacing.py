@@ -5,6 +5,7 @@ import contextlib
 import logging
 import time
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from prometheus_client import CollectorRegistry
@@ -21,6 +22,7 @@ from collector.ledger.pacing import MANY_HOSTS, WAIT_SECONDS, CommitPacer
 from collector.ledger.running_totals import ExportTotals
 from collector.ledger.write_thread import WriterStatus, WriteThread
 from collector.ledger.writer import LedgerWriter
+from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_series, running
@@ -134,3 +136,20 @@ def test_reaching_the_limit_of_the_metrics_is_logged_once(caplog):
         for checks in (5, 6, 7):
             totals.record(results(checks=checks), START)
     assert ["_other" in message for message in caplog.messages] == [True]
+
+
+async def test_an_idle_round_leaves_the_writer_alone_but_seals_on_time(tmp_path: Path):
+    config = CollectorConfig()
+    due = interval_of(START) + 300 + config.seal_after_seconds
+    with contextlib.closing(Ledger(tmp_path)) as ledger:
+        writer = LedgerWriter(ledger)
+        await writer.submit(results())
+        keeper = housekeeping.Housekeeper(config, writer, Metrics(CollectorRegistry()))
+        await keeper._run_round(due - 6)
+        await keeper._run_round(due - 4)
+        with patch.object(writer, "work", side_effect=AssertionError):
+            await keeper._run_round(due - 2)
+        assert ledger.sealer.newest_version(interval_of(START)) == 0
+        await keeper._run_round(due)
+        await writer.close()
+        assert ledger.sealer.newest_version(interval_of(START)) == 1
