@@ -3,27 +3,12 @@
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from enum import StrEnum
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
 from collector.config.customers import CustomersConfig
-from collector.customers.directory import CustomerDirectory
+from collector.customers.directory import CustomerDirectory, IgnoreReason
 from collector.ingest.batch import LATE_SECONDS
-
-
-class IgnoreReason(StrEnum):
-    """The reason for not counting an SDK event. The set is closed, because the values are also metric labels."""
-
-    OVERSIZED = "oversized"
-    MALFORMED = "malformed"
-    VERSION = "version"
-    OTHER_TYPE = "other_type"
-    OTHER_SERVICE = "other_service"
-    BAD_NAME = "bad_name"
-    UNKNOWN_CUSTOMER = "unknown_customer"
-    FROM_THE_FUTURE = "from_the_future"
-    TOO_OLD = "too_old"
 
 
 class CustomerMetrics:

@@ -11,7 +11,7 @@ from math import isfinite
 
 import msgspec
 
-from collector.customers.context import IgnoreReason
+from collector.customers.directory import IgnoreReason
 from collector.customers.vocabulary import bucket_of, operation_of, outcome_of
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase

@@ -15,10 +15,10 @@ import sys
 from collector.config.customers import CustomersConfig
 from collector.customers import csm
 from collector.customers.batch_submitter import BatchSubmitter
-from collector.customers.context import IgnoreReason, ReceiverContext
+from collector.customers.context import ReceiverContext
 from collector.customers.counting import CountBuffer, CustomerBatch, customer_series
 from collector.customers.csm import IgnoredError, SdkEvent
-from collector.customers.directory import OTHER, UnknownCustomerError
+from collector.customers.directory import OTHER, IgnoreReason, UnknownCustomerError
 from collector.ingest.batch import RejectedError
 from collector.ingest.downtime import DowntimeReporter, LastActivity
 from collector.ledger.writer import BusyError, StorageUnavailableError

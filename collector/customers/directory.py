@@ -1,6 +1,7 @@
 """Map a program's reported identity to a configured customer, and limit the number of customers and tables (pure)."""
 
 from dataclasses import dataclass
+from enum import StrEnum
 
 from collector.config.customers import CustomersConfig
 
@@ -18,6 +19,20 @@ class CustomerIdentity:
     name: str
     zone: str
     table: str
+
+
+class IgnoreReason(StrEnum):
+    """The reason for not counting an SDK event. The set is closed, because the values are also metric labels."""
+
+    OVERSIZED = "oversized"
+    MALFORMED = "malformed"
+    VERSION = "version"
+    OTHER_TYPE = "other_type"
+    OTHER_SERVICE = "other_service"
+    BAD_NAME = "bad_name"
+    UNKNOWN_CUSTOMER = "unknown_customer"
+    FROM_THE_FUTURE = "from_the_future"
+    TOO_OLD = "too_old"
 
 
 class UnknownCustomerError(ValueError):

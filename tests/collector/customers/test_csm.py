@@ -11,8 +11,8 @@ import pytest
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
 from collector.customers import csm
-from collector.customers.context import IgnoreReason
 from collector.customers.csm import IgnoredError
+from collector.customers.directory import IgnoreReason
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import PLAN, ledger_of, run_program
