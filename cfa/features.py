@@ -70,7 +70,7 @@ class Features:
     async def load_tasks(self, connect: Callable[[str], CollectorClient]) -> dict[str, Work]:
         """Load the features that are configured or have stored work, and return the background tasks by name."""
         config, store = self.engine.config, self.store
-        has_drills = config.fire_drill or await store.run(store.fire_drills)
+        has_drills = config.fire_drill is not None or bool(await store.run(store.fire_drills))
         tasks: dict[str, Work] = {
             "mitigator": self.mitigator.run if self._is_mitigating else _do_nothing,
             "fire-drills": self._drills.run if has_drills else self._run_drills_once_requested,
