@@ -131,6 +131,11 @@ class Case:
     groups: set[str] = field(default_factory=set)
     figures: dict[str, float] = field(default_factory=dict)
 
+    @property
+    def kept_up(self) -> bool:
+        """True if nearly every probe reached the server. Otherwise the figures compare nothing."""
+        return self.figures["probes_per_second"] >= 0.95 * ROWS[self.row][0] / EVERY_SECONDS
+
 
 @dataclass(frozen=True)
 class Started:
@@ -226,7 +231,9 @@ def format_table(cases: list[Case]) -> list[str]:
             for name, (title, spec) in COLUMNS.items()
         )
         lines.append(f"{case.row:<13}{case.program:<11}{'  '.join(cells)}  {', '.join(sorted(case.groups))}".rstrip())
-    return lines
+    return lines + [
+        f"{case.row}: {case.program} missed probes; do not compare it" for case in cases if not case.kept_up
+    ]
 
 
 def run() -> Result:
@@ -247,7 +254,8 @@ def run() -> Result:
         result: Result = import_module(OTHER_ROWS[row]).run()
         figures |= {f"{name}_{row}": value for name, value in result.figures.items()}
         lines.append(f"{row:<24}{'  '.join(f'{name} {value:.4g}' for name, value in result.figures.items())}")
-    ours, theirs = (figures.get(f"{program}_core_percent_1000-named") for program in ("fivenines", "prometheus"))
+    cpu = {case.program: case.figures["core_percent"] for case in named if case.row == "1000-named" and case.kept_up}
+    ours, theirs = cpu.get("fivenines"), cpu.get("prometheus")
     return Result(
         name="watching",
         figures=figures,
