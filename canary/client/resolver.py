@@ -7,10 +7,8 @@ import asyncio
 import random
 import socket
 from collections.abc import Mapping
-from concurrent.futures import Future
-from threading import Thread
 
-from canary.client import dns_wire
+from canary.client import dns_wire, lookup_threads
 from canary.client.classify import rcode_reason
 from canary.client.own_network import has_ipv6, has_network, has_route
 from canary.client.trace import AttemptFailed
@@ -229,20 +227,8 @@ async def machine_addresses(name: str) -> tuple[str, ...]:
 
 
 async def _look_up(name: str, flags: int) -> list[str]:
-    """Call ``getaddrinfo`` in a new thread, since hanging lookups would exhaust a pool and block all other names."""
-    result: Future[list[str]] = Future()
-    result.set_running_or_notify_cancel()
-
-    def resolve() -> None:
-        try:
-            entries = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM, flags=flags)
-            result.set_result([str(entry[4][0]) for entry in entries])
-        except Exception as error:  # noqa: BLE001 -- re-raised in the waiting task
-            result.set_exception(error)
-
-    Thread(target=resolve, name=f"look up {name}", daemon=True).start()
     try:
-        return await asyncio.wrap_future(result)
+        return await lookup_threads.getaddrinfo(name, flags)
     except socket.gaierror as error:
         if not has_network():
             raise AttemptFailed("no_network", str(error)) from error

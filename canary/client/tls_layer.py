@@ -62,6 +62,10 @@ class TlsLayer(asyncio.Protocol):
                 self._is_established = True
                 if not self.handshake.done():
                     self.handshake.set_result(None)
+                if not self._incoming.pending:
+                    # The waiting task runs first, so its request shares a packet with the handshake's last message.
+                    self.handshake.get_loop().call_soon(self._flush)
+                    return
             while self._incoming.pending or self._tls.pending():
                 if not (chunk := self._tls.read(_RECORD_BYTES)):
                     self._end(None)
