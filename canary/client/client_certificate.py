@@ -102,7 +102,8 @@ def _observing_context(settings: ConnectionSettings, received: set[int]) -> ssl.
             received.add(message)
 
     context = unverified_context()
-    context._msg_callback = observe  # type: ignore[attr-defined]  # Python has no public way to see the request
+    if hasattr(context, "_msg_callback"):  # Python has no public way; without this one, the failure keeps its name
+        context._msg_callback = observe
     if settings.certificate_file is not None:
         load_certificate(context, settings.certificate_file, settings.key_file or settings.certificate_file)
     return context

@@ -31,8 +31,12 @@ def read_chain(ssl_object: ssl.SSLObject | None) -> Chain:
     """Return the chain that OpenSSL built in the handshake. It leaves out certificates that were sent needlessly."""
     if ssl_object is None:
         return ()
-    # Python 3.13 made this method public. The private one exists since 3.10, and spares encoding the certificates.
-    return _parse_chain(tuple(ssl_object._sslobj.get_verified_chain() or ()))  # type: ignore[attr-defined]
+    try:
+        # Python 3.13 has a public method too, but it returns DER, which the standard library cannot parse.
+        return _parse_chain(tuple(ssl_object._sslobj.get_verified_chain() or ()))  # type: ignore[attr-defined]
+    except AttributeError:  # a Python without this private interface still shows the server's own certificate
+        info = ssl_object.getpeercert()
+        return (_parse(info, is_issuer=False),) if info else ()
 
 
 @lru_cache(maxsize=1024)

@@ -71,6 +71,11 @@ def _endpoint(name: str, target: tuple[str, int], addresses: tuple[str, ...]) ->
     return EndpointConfig(name=name, host=target[0], port=target[1], addresses=addresses)
 
 
+def _has_unread_bytes(writer: asyncio.StreamWriter) -> bool:
+    """Return True if the stream's reader holds data. Only private attributes tell; without them, return False."""
+    return bool(getattr(getattr(writer, "_reader", None), "_buffer", None))
+
+
 class Probe:
     """One attempt, which must end by the monotonic ``deadline``.
 
@@ -134,7 +139,7 @@ class Probe:
         """Upgrade a stream to ``host`` to TLS, and record the handshake's time and the certificates' expiry."""
         context = ssl_context(settings, alpn)
         self.trace.phase = Phase.TLS
-        if writer._reader._buffer:  # type: ignore[attr-defined]  # the handshake would not see these bytes, and hang
+        if _has_unread_bytes(writer):  # the handshake would not see them, and hang
             raise AttemptFailed("tls_error", "the server sent plain text instead")
         began = monotonic()
         await writer.start_tls(context, server_hostname=settings.tls_name(host))

@@ -5,7 +5,6 @@ from functools import cache
 from pathlib import Path
 from typing import Literal
 
-from canary.client.key_exchange import prefer_x25519
 from canary.config.connection import ConnectionSettings
 from fivenines_core.io.certificates import load_certificate, verifying_context
 from fivenines_core.io.reloading import ReloadingValue
@@ -41,7 +40,6 @@ def reloading_context(
     def build() -> ssl.SSLContext:
         context = verifying_context(ca_file)
         context.options |= ssl.OP_NO_TICKET  # every fresh handshake is a full one
-        prefer_x25519(context)
         context.check_hostname = verified == "chain and name"
         if verified == "nothing":
             context.verify_mode = ssl.CERT_NONE

@@ -234,6 +234,7 @@ def _context(chain: Path, key: Path) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.load_cert_chain(chain, key)
+    context.set_ecdh_curve("prime256v1")  # every client has it; some systems prefer P-384, at three times the CPU
     context.num_tickets = 0
     context.options |= ssl.OP_NO_TICKET
     return context

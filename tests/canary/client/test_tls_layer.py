@@ -1,31 +1,20 @@
-"""Probes offer X25519 first, and still reach servers that lack it."""
+"""The probes' TLS layer against a real TLS server."""
 
 import asyncio
-import contextlib
 import ssl
 
 import pytest
 
 from canary.client.connection import connect
-from canary.client.key_exchange import prefer_x25519
 from canary.client.tls import reloading_context
 from tests.canary.world import certificate
 
 CONTEXT = reloading_context(None, None, None, "nothing", ())
 
 
-def test_the_first_key_share_is_x25519():
-    if not prefer_x25519(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)):
-        pytest.skip("this Python or OpenSSL keeps its own groups")
-    hello = ssl.MemoryBIO()
-    with contextlib.suppress(ssl.SSLWantReadError):
-        CONTEXT().wrap_bio(ssl.MemoryBIO(), hello).do_handshake()
-    assert bytes.fromhex("0033 0026 0024 001d 0020") in hello.read()  # RFC 8446, section 4.2.8
-
-
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
 @pytest.mark.parametrize("curve", ["prime256v1", "secp384r1", "secp521r1"])
-async def test_a_server_with_one_other_group_is_reached(curve, version, tmp_path):
+async def test_a_server_with_only_one_group_is_reached(curve, version, tmp_path):
     context, _ = certificate(tmp_path)
     context.set_ecdh_curve(curve)
     context.maximum_version = version
@@ -40,4 +29,15 @@ async def test_a_server_with_one_other_group_is_reached(curve, version, tmp_path
         connection = await connect(asyncio.get_running_loop(), *server.sockets[0].getsockname())
         await connection.secure(CONTEXT(), "localhost")
         assert (await connection.request(b"GET / HTTP/1.1\r\n\r\n")).body == body
+        connection.abort()
+
+
+async def test_the_server_completes_its_handshake_though_no_request_follows(tmp_path):
+    accepted = asyncio.Queue()
+    context, _ = certificate(tmp_path)
+    server = await asyncio.start_server(lambda _, writer: accepted.put_nowait(writer), "127.0.0.1", 0, ssl=context)
+    async with server:
+        connection = await connect(asyncio.get_running_loop(), *server.sockets[0].getsockname())
+        await connection.secure(CONTEXT(), "localhost")
+        (await asyncio.wait_for(accepted.get(), 10)).transport.abort()
         connection.abort()
