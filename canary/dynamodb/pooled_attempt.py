@@ -16,14 +16,14 @@ from fivenines_core.wire.observation import Connection, Phase
 class PooledAttempt:
     """An attempt that is prepared before it is due, so that starting and finishing it take minimal work."""
 
-    __pool_keys__ = (
+    __slots__ = (
+        "_client",
         "_connection",
         "_ended",
         "_guard",
         "_on_done",
         "_pool_key",
         "_request",
-        "_client",
         "_result",
         "began",
     )

@@ -63,6 +63,7 @@ class LagTicker:
     async def run(self) -> None:
         """Measure the lag until cancelled."""
         loop = asyncio.get_running_loop()
+        timer: asyncio.TimerHandle
 
         def set_timer() -> asyncio.TimerHandle:
             self._expected = monotonic() + LAG_TICK_SECONDS
