@@ -12,7 +12,6 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import ClassVar
 
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -28,9 +27,6 @@ Decide = Callable[[list[Incident]], list[IncidentEvent]]
 
 class Committer:
     """The one writer of incidents and notifications. ``wake`` signals new notifications."""
-
-    incident_commits: ClassVar[int] = 0
-    """The commits in this process that changed an incident. A reader need not ask again while it stays the same."""
 
     def __init__(
         self,
@@ -100,7 +96,6 @@ class Committer:
         except BaseException:
             self.planner.tracked, self._has_recalled = {}, False
             raise
-        Committer.incident_commits += bool(commit.incidents)
         origins = ("pager_path" if each.incident.is_about_delivery else each.origin for each in commit.notifications)
         self.added.update(filter(None, origins))
         if new:
