@@ -4,7 +4,6 @@ Also holds the middleware for access control and load shedding. The API is descr
 """
 
 import asyncio
-import dataclasses
 import logging
 import ssl
 import time
@@ -12,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
+import msgspec
 from aiohttp import web
 from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
@@ -179,7 +179,7 @@ class Api:
             "ready": reason is None,
             "reason": reason,
             "feed_error": engine.feed_error,
-            "feeds": [dataclasses.asdict(feed) | {"url": without_secrets(feed.url)} for feed in engine.feeds],
+            "feeds": [msgspec.structs.asdict(feed) | {"url": without_secrets(feed.url)} for feed in engine.feeds],
             **self._internal_status(),
         }
 

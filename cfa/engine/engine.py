@@ -33,7 +33,7 @@ from cfa.engine.operator_actions import ActionQueue, ActionResult
 from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, differences, responding_cells
 from cfa.engine.snapshot_schedule import SnapshotSchedule
-from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable, JournaledFeed
+from cfa.feeds.port import Feed, FeedGap, FeedUnavailable, JournaledFeed
 from cfa.incidents.actions import (
     ANNOTATIONS,
     ActionRejection,
@@ -45,6 +45,7 @@ from cfa.incidents.actions import (
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
 from cfa.state.database import Commit, Snapshot, StateStore
 from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.troubles import TroubleKind
@@ -203,7 +204,7 @@ class Engine:
         if self._merged_feed is not None:
             return self._merged_feed.states()
         error = self._feed_error if self._feed_since is not None else "not asked yet"
-        return [FeedState(self.config.feed_urls[0], ok=error is None, since=self._feed_since, error=error)]
+        return [FeedState(url=self.config.feed_urls[0], ok=error is None, since=self._feed_since, error=error)]
 
     @property
     def seconds_since_last_entry(self) -> float | None:

@@ -11,8 +11,9 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 
 from cfa.feeds.merging import FeedMerger
-from cfa.feeds.port import Feed, FeedGap, FeedRun, FeedState, FeedUnavailable
+from cfa.feeds.port import Feed, FeedGap, FeedRun, FeedUnavailable
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("cfa.feeds")
@@ -44,7 +45,7 @@ class MergedFeed:
         self._last_error = ""
         self.on_missed_entries: Callable[[], None] = lambda: None
         self._clock = clock
-        self._states = {name: FeedState(name, ok=False, since=None, error="not asked yet") for name in feeds}
+        self._states = {name: FeedState(url=name, ok=False, since=None, error="not asked yet") for name in feeds}
 
     def _create_merger(self, index: int, received_at: float) -> FeedMerger:
         return FeedMerger(
@@ -67,7 +68,7 @@ class MergedFeed:
         previous = self._states[name]
         changed = previous.since is None or previous.ok != (error is None)
         since = self._clock() if changed else previous.since
-        self._states[name] = FeedState(name, ok=error is None, since=since, error=error)
+        self._states[name] = FeedState(url=name, ok=error is None, since=since, error=error)
 
     async def close(self) -> None:
         """Stop reading."""

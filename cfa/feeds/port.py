@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol, runtime_checkable
 
+from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.series import FeedEntry
 
 
@@ -25,16 +26,6 @@ class Feed(Protocol):
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
         """Return entries after the cursor, oldest first; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         ...
-
-
-@dataclass(frozen=True, slots=True)
-class FeedState:
-    """The health of one collector's feed: ``ok`` or not, ``since`` when (UTC epoch seconds), and any ``error``."""
-
-    url: str
-    ok: bool
-    since: float | None
-    error: str | None
 
 
 @dataclass(frozen=True, slots=True)

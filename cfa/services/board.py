@@ -35,7 +35,7 @@ from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
-from fivenines_core.wire.api_services import Job, Service, ServiceIncident
+from fivenines_core.wire.api_services import Service, ServiceIncident
 
 RATE_STEP_SECONDS = 10
 MAX_RANKED = 100
@@ -176,7 +176,7 @@ class ServiceBoard:
             pending_seconds=status.down_seconds if status and is_pending else None,
             page_after_seconds=wait,
             page_after_reason=wait_reason,
-            job=Job(**self._states.jobs[number]._asdict()) if number in self._states.jobs else None,
+            job=self._states.jobs.get(number),
             job_only=service is not None and not service.is_measured,
         )
 

@@ -25,7 +25,6 @@ from fivenines_core.wire.api_services import (
     Blip,
     Check,
     CheckResult,
-    JourneyRun,
     ServiceComponent,
     ServiceDetail,
     ZoneCell,
@@ -112,7 +111,7 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[Check]:
                 CheckResult(location=location, state=RESULTS[rank], at=last_at)
                 for location, (rank, last_at) in sorted(latest[check.id].items())
             ],
-            latest_run=msgspec.convert(run, JourneyRun, from_attributes=True) if run else msgspec.UNSET,
+            latest_run=run or msgspec.UNSET,
         )
 
 

@@ -1,7 +1,7 @@
 """Describe a job that reports by heartbeat, for the console and for ``fivenines status`` (pure)."""
 
 from dashboards.console import wording
-from fivenines_core.wire.api_services import Job
+from fivenines_core.wire.api_services import JobStatus
 
 _CONDITIONS = {
     "new": "Waiting for the first ping",
@@ -11,27 +11,27 @@ _CONDITIONS = {
 }
 
 
-def condition(job: Job) -> str:
+def condition(job: JobStatus) -> str:
     """Describe a job's state, or return "" if "healthy" or "failing" says it all."""
     return _CONDITIONS.get(job.state, "")
 
 
-def runs(job: Job) -> str:
+def runs(job: JobStatus) -> str:
     """Return "6 of 7 on time", or "" before the first run."""
     return f"{wording.whole(job.runs_on_time or 0)} of {wording.whole(job.runs)} on time" if job.runs else ""
 
 
-def last_ping(job: Job, now: float) -> str:
+def last_ping(job: JobStatus, now: float) -> str:
     """Return "last ping 3 h ago", or "no ping yet"."""
     return "no ping yet" if job.last_ping_at is None else f"last ping {wording.roughly(now - job.last_ping_at)} ago"
 
 
-def next_ping(job: Job, now: float) -> str:
+def next_ping(job: JobStatus, now: float) -> str:
     """Return "due in 21 h", or "overdue"."""
     return f"due in {wording.roughly(job.next_due_at - now)}" if job.next_due_at >= now else "overdue"
 
 
-def facts(job: Job, now: float, zone: str) -> dict[str, str]:
+def facts(job: JobStatus, now: float, zone: str) -> dict[str, str]:
     """Return a job's schedule and times by label."""
     took = "" if job.last_run_seconds is None or job.state == "failing" else wording.duration(job.last_run_seconds)
     rows = {

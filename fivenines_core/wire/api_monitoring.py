@@ -27,7 +27,7 @@ class Target(msgspec.Struct, frozen=True, kw_only=True):
     detail: str = ""
 
 
-class Feed(msgspec.Struct, frozen=True, kw_only=True):
+class FeedState(msgspec.Struct, frozen=True, kw_only=True):
     """A collector, and whether the alarm engine can read its results. ``since`` is null before the first try."""
 
     url: str
@@ -151,7 +151,7 @@ class Health(msgspec.Struct, frozen=True, kw_only=True):
     feed_error: str | None = None
     recused: list[UntrustedHost] = []
     mutes: list[Mute] = []
-    feeds: list[Feed] = []
+    feeds: list[FeedState] = []
     delivery: Delivery = Delivery()
     tasks: list[FailedTask] = []
 

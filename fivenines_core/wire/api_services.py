@@ -55,7 +55,7 @@ class Check(msgspec.Struct, frozen=True, kw_only=True):
     latest_run: JourneyRun | msgspec.UnsetType | None = msgspec.UNSET
 
 
-class Job(msgspec.Struct, frozen=True, kw_only=True):
+class JobStatus(msgspec.Struct, frozen=True, kw_only=True):
     """A service's heartbeat. ``state`` is ``new``, ``waiting``, ``healthy``, ``running``, ``late`` or ``failing``.
 
     ``started_at`` is of its oldest open run, and ``pages_at`` is null while it fails. ``runs_on_time`` and ``runs``
@@ -172,7 +172,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     pending_seconds: float | None = None
     page_after_seconds: float | None = None
     page_after_reason: str | None = None
-    job: Job | None = None
+    job: JobStatus | None = None
     job_only: bool = False
 
     @property

@@ -4,20 +4,11 @@ They decide nothing, so snapshots leave them out: after a restart, the next run 
 """
 
 from collections.abc import Container, Iterable
-from dataclasses import dataclass
 
+from fivenines_core.wire.api_services import JourneyRun
 from fivenines_core.wire.attributes import STEPS
 from fivenines_core.wire.observation import Observation
-from fivenines_core.wire.steps import TimedStep, decode_steps
-
-
-@dataclass(frozen=True, slots=True)
-class JourneyRun:
-    """One attempt of a journey, which started at the UTC time ``at``."""
-
-    at: float
-    location: str
-    steps: tuple[TimedStep, ...]
+from fivenines_core.wire.steps import decode_steps
 
 
 class JourneyRuns:
@@ -32,7 +23,7 @@ class JourneyRuns:
         for observation in observations if check in self._checks else ():
             text, at = (observation.attributes or {}).get(STEPS), min(observation.at, now)
             if text and (check not in self._latest or at >= self._latest[check].at):
-                self._latest[check] = JourneyRun(at, location, decode_steps(text))
+                self._latest[check] = JourneyRun(at=at, location=location, steps=decode_steps(text))
 
     def latest(self, check: str) -> JourneyRun | None:
         """Return the check's latest run, if it is a journey."""

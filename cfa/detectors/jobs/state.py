@@ -5,7 +5,7 @@ window, the ping may have been lost, so the beat is *excused* and the job gets u
 has started is never excused.
 """
 
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal
 
 import msgspec
 
@@ -25,6 +25,7 @@ from cfa.detectors.jobs.runs import (
 from cfa.detectors.jobs.tally import HALF_DAY_SECONDS, RunTally
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
+from fivenines_core.wire.api_services import JobStatus
 from fivenines_core.wire.incident import Span
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
@@ -84,25 +85,6 @@ def read_job_state(stored: dict[str, Any]) -> JobState:
         elif output := stored.get("output"):
             state.runs.logged[NO_ID] = output
     return state
-
-
-class JobStatus(NamedTuple):
-    """A job as the API shows it. ``started_at`` is of its oldest open run; ``pages_at`` is None while it fails.
-
-    ``runs_on_time`` and ``runs`` count today and the 29 days before; they are None if no run is recorded.
-    """
-
-    state: JobCondition
-    schedule: str
-    grace_seconds: float
-    last_ping_at: float | None
-    last_success_at: float | None
-    last_run_seconds: float | None
-    started_at: float | None
-    next_due_at: float
-    pages_at: float | None
-    runs_on_time: int | None = None
-    runs: int | None = None
 
 
 class Job:

@@ -9,11 +9,8 @@ import pytest
 from msgspec import inspect
 
 from cfa.config import CfaConfig
-from cfa.detectors.checks.journey_runs import JourneyRun
-from cfa.detectors.jobs.state import JobStatus
 from cfa.detectors.rules import troubles
 from cfa.engine.evaluator import Evaluator
-from cfa.feeds.port import FeedState
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
 from cfa.reports.edition import Edition
@@ -63,10 +60,7 @@ def mismatches(written: inspect.Type, read: inspect.Type, path: str = "$") -> li
     ("written", "read"),
     [
         (Mute, api_monitoring.Mute),
-        (FeedState, api_monitoring.Feed),
         (TargetState, api_monitoring.Target),
-        (JobStatus, api_services.Job),
-        (JourneyRun, api_services.JourneyRun),
         (Edition, api_reports.Report),
     ],
 )

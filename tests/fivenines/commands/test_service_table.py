@@ -3,12 +3,12 @@
 import pytest
 
 from fivenines.commands.service_table import service_lines
-from fivenines_core.wire.api_services import Job, Service
+from fivenines_core.wire.api_services import JobStatus, Service
 
 AT = 1_700_000_000.0
 PROBES = {"name": "shop", "state": "ok", "objective": 0.999, "availability": 0.5, "full_budget_remaining": 0.25}
 TIME = {"has_uptime": True, "uptime": 0.9996, "downtime_seconds": 1030.0, "downtime_allowed_seconds": 2592.0}
-JOB = Job(state="ok", schedule="daily", grace_seconds=60, next_due_at=AT + 7200, runs_on_time=6, runs=7)
+JOB = JobStatus(state="ok", schedule="daily", grace_seconds=60, next_due_at=AT + 7200, runs_on_time=6, runs=7)
 
 
 @pytest.mark.parametrize(
