@@ -2,6 +2,7 @@
 
 import os
 import re
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -60,9 +61,7 @@ def import_checks(
         fail("\n".join(map(one_line, (*findings.problems, *findings.notes, _NOTHING_FOUND))))
     additions = plan_additions(findings, existing, _find_problem, secrets.path_for)
     values = [str(value) for _, value in scalars(additions)]
-    for name, service in additions.get("services", {}).items():
-        if keys := written_secret(service if isinstance(service, dict) else {"url": service}):
-            findings.notes.append(f"{'.'.join((name, *keys))} seems to hold a secret; write ${{NAME}} in its place")
+    findings.notes.extend(_secret_notes(additions))
     secret_files = secrets.missing(values)
     if additions:
         result = _extended(config, text, additions)
@@ -82,6 +81,12 @@ def import_checks(
         _print_report(findings, outcome, dry_run=dry_run)
     if findings.problems or all(entry.omission for entry in findings.entries):
         raise typer.Exit(FINDING)
+
+
+def _secret_notes(additions: Settings) -> Iterator[str]:
+    for name, service in additions.get("services", {}).items():
+        if keys := written_secret(service if isinstance(service, dict) else {"url": service}):
+            yield f"{'.'.join((name, *keys))} seems to hold a secret; write ${{NAME}} in its place"
 
 
 def _read_existing(path: Path) -> tuple[str, Settings]:
