@@ -40,7 +40,6 @@ from cfa.engine.troubles import TroubleMonitor
 from cfa.features import Features
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
-from cfa.incidents.notification import LOG
 from cfa.people.links import LinkSigner
 from cfa.services.live import LiveUptime
 from cfa.state.database import StateStore
@@ -184,7 +183,7 @@ async def build(
         outbox = Outbox(store, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks)
         committer, engine.committer.wake = engine.committer, outbox.wake
         monitor = DeliveryMonitor(config, store, outbox, committer, clock=ports.clock)
-        heartbeat = _build_heartbeat(config, engine, lambda: store.is_in_memory and outbox.names == (LOG,))
+        heartbeat = _build_heartbeat(config, engine, monitor.can_reach_nobody)
         metrics = CfaMetrics(engine, outbox)
         delivery_metrics = DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None)
         registry = _build_registry(PROCESS, metrics, delivery_metrics, background)

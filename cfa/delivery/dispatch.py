@@ -56,6 +56,13 @@ class DeliveryMonitor:
         self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._time_to_page}
         """The ``delivery`` section of the status."""
 
+    def can_reach_nobody(self) -> bool:
+        """Return True if every destination for pages is broken, or if there is only the log and it cannot be written."""
+        aliases = self.committer.planner.routes.aliases
+        if paged := {aliases[name] for name, each in self._configured.items() if each.pages_someone}:
+            return paged <= {row["name"] for row in self.view["destinations"] if row["broken"]}
+        return self._store.is_in_memory and self._outbox.names == (LOG,)
+
     async def run(self) -> None:
         """Poll until cancelled."""
         while True:

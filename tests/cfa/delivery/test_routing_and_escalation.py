@@ -151,6 +151,19 @@ async def test_a_page_that_nobody_acknowledges_is_escalated_once(tmp_path: Path)
     assert heard(oncall) == ["trigger", "update", "resolve"]
 
 
+async def test_the_heartbeat_is_withheld_while_the_only_destination_is_broken(tmp_path: Path) -> None:
+    oncall = Shy("oncall")
+    with StateStore(tmp_path / "s") as store:
+        scene = Scene(store, config({"name": "oncall", "broken_after_seconds": 30}), Place("log"), oncall)
+        put(store, scene.planner, ("a", "trigger"))
+        async with running(scene.outbox.run()):
+            await scene.pass_time(36)
+            assert scene.dispatch.can_reach_nobody()
+            oncall.open = True
+            await scene.pass_time(70)
+            assert not scene.dispatch.can_reach_nobody()
+
+
 async def test_a_broken_pager_path_is_an_incident_told_to_the_others(tmp_path: Path) -> None:
     """It opens when a page has not been taken for too long, is told everywhere but there, and closes when the destination works."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
@@ -168,6 +181,7 @@ async def test_a_broken_pager_path_is_an_incident_told_to_the_others(tmp_path: P
             assert heard(chat, broken.id) == heard(log, broken.id) == ["trigger"]
             row = next(one for one in scene.dispatch.view["destinations"] if one["name"] == "oncall")
             assert row["broken"]
+            assert not scene.dispatch.can_reach_nobody()
             assert row["page_waits_seconds"] > 30
             oncall.open = True
             await scene.pass_time(70)

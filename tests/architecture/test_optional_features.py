@@ -1,0 +1,45 @@
+"""A running `up` with only web checks has imported no optional feature."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+from tests.ports import free_port
+
+OPTIONAL = {
+    "canary": "dynamodb joining probes.function reporting.jetstream",
+    "cfa": "bulk deployments detectors.counters detectors.store fire_drills openapi reports standby",
+    "cluster": "api contract node storage",
+    "collector": "audit bulk.store customers.metric_receivers export gateway.routes history jetstream scrape",
+    "dashboards": "boards rules",
+    "fivenines": "analysis backup importing practice simulation",
+}
+PROGRAM = """
+import asyncio, json, sys
+from pathlib import Path
+from fivenines.commands import up
+
+async def main():
+    async with up.run_monitoring(up.make_reloader(None, None)):
+        log = Path(".fivenines/cfa/pages.log")
+        while not (log.exists() and log.read_text()):
+            await asyncio.sleep(0.1)
+        Path("modules.json").write_text(json.dumps(list(sys.modules)))
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.slow
+def test_a_web_check_pages_without_them(tmp_path):
+    settings = {name: {"port": free_port()} for name in ("collector", "cfa", "console")}
+    settings["canary"] = {"admin_ports": {"local": free_port()}}
+    settings["services"] = {"shop": {"url": f"http://127.0.0.1:{free_port()}/", "page_after": "1s"}}
+    (tmp_path / "fivenines.yaml").write_text(json.dumps(settings))
+    subprocess.run([sys.executable, "-c", PROGRAM], cwd=tmp_path, check=True, timeout=120)
+    imported = json.loads((tmp_path / "modules.json").read_text())
+    optional = {f"{package}.{name}" for package, names in OPTIONAL.items() for name in names.split()}
+    assert "cfa.detectors.checks" in imported
+    assert not optional.intersection(imported)
