@@ -30,12 +30,12 @@ class Period:
         """Parse the name of a week, month or day. Raise ``ValueError`` that lists the accepted forms."""
         name = re.sub(r"[-/\s]+", "-", text.strip().upper())
         try:
-            if match := re.fullmatch(r"(\d{4})-?W-?(\d\d?)", name, flags=re.ASCII):
+            if match := re.fullmatch(r"([1-9]\d{3})-?W-?(\d\d?)", name, flags=re.ASCII):
                 first = dt.date.fromisocalendar(int(match[1]), int(match[2]), 1)
                 return cls(
                     f"{first:%G-W%V}", _midnight(first, zone), _midnight(first + dt.timedelta(days=7), zone), zone
                 )
-            if match := re.fullmatch(r"(\d{4})-(\d\d?)(?:-(\d\d?))?", name, flags=re.ASCII):
+            if match := re.fullmatch(r"([1-9]\d{3})-(\d\d?)(?:-(\d\d?))?", name, flags=re.ASCII):
                 first = dt.date(int(match[1]), int(match[2]), int(match[3] or 1))
                 after = first + dt.timedelta(days=1) if match[3] else (first + dt.timedelta(days=31)).replace(day=1)
                 name = str(first) if match[3] else f"{first:%Y-%m}"

@@ -13,6 +13,7 @@ from aiohttp import web
 
 from fivenines.config import Config, load
 from fivenines.embedded.programs import component_coroutine
+from fivenines.practice.demo import traffic
 from fivenines.practice.demo.stack import prepare
 from tests.ports import free_port
 from tests.promises.support import TIMEOUT_SECONDS, serving
@@ -84,9 +85,10 @@ async def small_stack(folder: Path) -> AsyncIterator[SmallStack]:
         changes = {"port": port["follower"], "data_dir": folder / "second", "pair": pair, "heartbeat": None}
         changes["collector"] = f"{receiver}/unavailable"  # without a lease it stays the standby, however long it runs
         follower = config.model_copy(update={"cfa": type(config.cfa).model_validate({**dict(config.cfa), **changes})})
-        components = [(kind, config) for kind in ("collector", "cfa", "console", "dns", "zone", "canary", "traffic")]
+        components = [(kind, config) for kind in ("collector", "cfa", "console", "dns", "zone", "canary")]
         components.append(("cfa", follower))
         tasks = [asyncio.ensure_future(component_coroutine(kind, settings, "az1")) for kind, settings in components]
+        tasks.append(asyncio.ensure_future(traffic.run(config.traffic)))
         try:
             yield SmallStack(secrets, {name: f"http://127.0.0.1:{number}" for name, number in port.items()}, session)
         finally:

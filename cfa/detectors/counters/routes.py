@@ -1,6 +1,7 @@
 """Serve per-table availability from request counters: ``GET /v1/tables`` and ``GET /v1/tables/NAME`` (shell)."""
 
 import asyncio
+import re
 from collections.abc import Callable
 
 import msgspec
@@ -28,7 +29,7 @@ class TablesApi:
         order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")
         if order not in ORDERS:
             raise web.HTTPBadRequest(text=f"order: one of {', '.join(ORDERS)}")
-        if not limit.isascii() or not limit.isdecimal() or not 1 <= int(limit) <= MAX_LIMIT:
+        if not re.fullmatch("[0-9]{1,9}", limit) or not 1 <= int(limit) <= MAX_LIMIT:
             raise web.HTTPBadRequest(text=f"limit: 1 to {MAX_LIMIT}")
         return await self._respond(lambda counters: tables_view(counters, order, int(limit)))
 
