@@ -10,6 +10,7 @@ import typer
 
 from fivenines.commands.command_table import COMMANDS, JOINED_COMMANDS, SECTIONS, LazyCommands, is_for_joined_canary
 from fivenines.commands.repeated_options import NoRepeatedOptionsGroup
+from fivenines_core import __version__
 
 
 class _RootGroup(NoRepeatedOptionsGroup):
@@ -46,9 +47,7 @@ app = typer.Typer(
 
 def _print_version(requested: bool) -> None:
     if requested:
-        from importlib.metadata import version  # noqa: PLC0415 - 2 MB that no other command needs
-
-        typer.echo(f"fivenines {version('fivenines')}")
+        typer.echo(f"fivenines {__version__}")
         raise typer.Exit
 
 

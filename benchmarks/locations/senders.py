@@ -5,7 +5,6 @@ import contextlib
 import itertools
 import ssl
 import time
-from importlib.metadata import version
 
 import aiohttp
 import msgspec
@@ -13,6 +12,7 @@ import msgspec
 from benchmarks.locations.fleet import CHECKS, Location
 from canary.reporting.http import POST_TIMEOUT_SECONDS
 from canary.reporting.reporter import PAUSE_SECONDS
+from fivenines_core import __version__
 from fivenines_core.model.join_token import JoinToken
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate
 from fivenines_core.wire.canary_report import CanaryReport
@@ -83,7 +83,7 @@ class Sender:
             body = await self._poll(f"{ASSIGNMENT_PATH}?digest={digest}")
             if assignment := msgspec.json.decode(body, type=AssignmentUpdate).assignment:
                 digest = assignment.digest
-                self.location.report = CanaryReport(version=version("fivenines"), digest=digest, checks=CHECKS)
+                self.location.report = CanaryReport(version=__version__, digest=digest, checks=CHECKS)
 
     async def _follow_confirmation_requests(self) -> None:
         query = "?"

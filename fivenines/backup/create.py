@@ -3,7 +3,6 @@
 import shutil
 import time
 from dataclasses import dataclass
-from importlib.metadata import version
 from pathlib import Path
 
 from collector.ledger.file import database_path
@@ -15,6 +14,7 @@ from fivenines.backup.scratch import require_space, scratch_folder
 from fivenines.backup.snapshot import copy_config, copy_state, state_size
 from fivenines.backup.storage import Storage
 from fivenines.backup.verify import FORMATS, Steps, Verified, no_progress, unpack_and_verify
+from fivenines_core import __version__
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ def _copy(layout: Layout, config_files: ConfigFiles, copy: Path, steps: Steps) -
     if (layout.state_dir / "cluster").exists():
         left_out.append("the tables of the bundled store, which has an archive of its own")
     return Manifest(
-        release=version("fivenines"),
+        release=__version__,
         formats=FORMATS,
         created_at=created_at,
         run_by_up=layout.run_by_up,

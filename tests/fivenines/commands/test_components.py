@@ -1,6 +1,5 @@
 """``fivenines … run`` starts one component from the given file."""
 
-from importlib.metadata import version
 from pathlib import Path
 
 import pytest
@@ -10,6 +9,7 @@ from fivenines.cli import app
 from fivenines.commands.options import load_effective_config
 from fivenines.config import Config
 from fivenines.embedded.resolved import save
+from fivenines_core import __version__
 
 
 def test_a_part_runs_by_the_named_file_whatever_a_stack_has_left_there(
@@ -59,7 +59,7 @@ def test_the_settings_of_an_earlier_stack_never_replace_those_of_the_file(
 def test_the_version_is_printed() -> None:
     """``--version`` needs no command."""
     done = CliRunner().invoke(app, ["--version"])
-    assert (done.exit_code, done.output) == (0, f"fivenines {version('fivenines')}\n")
+    assert (done.exit_code, done.output) == (0, f"fivenines {__version__}\n")
 
 
 def test_credentials_that_do_not_exist_yet_are_not_exported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
