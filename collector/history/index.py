@@ -130,7 +130,7 @@ class HistoryIndex:
             try:
                 yield self._write_connection
             except BaseException:
-                self._write_connection.execute("ROLLBACK")
+                self._write_connection.rollback()  # after a full disk, SQLite has done so already
                 raise
             self._write_connection.execute("COMMIT")
 

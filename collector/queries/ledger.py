@@ -527,7 +527,7 @@ def _read_columns(
             return 0, read_unsealed_table(database, start, only)
         return 0, columns.sum_tables([])
     finally:
-        database.execute("ROLLBACK")
+        database.rollback()
 
 
 def read_unsealed_table(database: sqlite3.Connection, start: int, only: Sequence[int] | None = None) -> Table:

@@ -8,6 +8,7 @@ import secrets
 from pathlib import Path
 
 from fivenines.embedded.wiring import secrets_dir
+from fivenines_core.io.durable_files import replace_durably
 from fivenines_core.io.secret_file import read_token
 
 NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", "read_token", "store_key")
@@ -19,11 +20,8 @@ def ensure(state_dir: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
     for name in NAMES:
         path = folder / name
-        if path.exists():
-            continue
-        handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with os.fdopen(handle, "w", encoding="ascii") as file:
-            file.write(secrets.token_hex(20))
+        if not path.exists():
+            replace_durably(path, [secrets.token_hex(20).encode()], 0o600)
 
 
 def share(state_dir: Path, other: Path) -> None:
