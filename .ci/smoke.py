@@ -176,6 +176,8 @@ def monitor_a_site(centre: Machine, location: Machine, spare: Machine) -> None:
     centre.write("gatus.yaml", {"endpoints": [blog]})
     centre.run("import", "gatus.yaml")
     with centre.running("watch", f"{site.url}/shop", "--name=shop", f"--notify=webhook:{site.url}", ready="Ctrl-C"):
+        expect("shop" in centre.run("test"), "`test` to run the shop's check")
+        expect("http://" in centre.run("users", "add", "ann"), "a sign-in link")
         centre.run("locations", "add", "az1", "--token-file", str(location.folder / "token"))
         with location.running("join", f"https://{gateway}", "--token-file", "token", ready="az1"):
             centre.wait_for(lambda: has_reported(settings["cfa"]["port"], "az1"), "results from az1")
