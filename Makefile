@@ -14,7 +14,7 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test test-slow wheel prove prove-simulated prove-live simulate fuzz lint lint-source bench pictures lock clean check-python
+.PHONY: help install up test test-slow wheel prove prove-simulated prove-live simulate fuzz lint lint-source bench docs pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
@@ -74,6 +74,12 @@ lint-source: .venv/dev.ok
 bench: .venv/dev.ok  ## benchmarks against the alternative (NAME=… for one)
 	@exec $(BIN)/python -m benchmarks $(NAME)
 
+docs: .venv/docs.ok  ## build the manual as a searchable site; fails on a broken link or anchor
+	@rm -rf build/manual
+	@$(BIN)/python tools/manual.py build/manual
+	@cd build/manual && ../../.venv/docs/bin/zensical build --strict
+	@echo "to read it: python3 -m http.server --bind 127.0.0.1 --directory build/manual/site"
+
 pictures: .venv/dev.ok  ## redraw docs/pictures from sample data (NAME=… for one; needs what .ci/run installs)
 	@exec $(BIN)/python -m tests.pictures $(NAME)
 
@@ -83,9 +89,10 @@ lock:  ## update the pinned dependencies in requirements/
 	@# What runs is what was tested: the same versions.
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/run.txt
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra apprise --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/image.txt
+	$(BIN)/uv pip compile --quiet --upgrade --group docs --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/docs.txt
 
-clean:  ## remove the virtual environment and the embedded stack's state
-	rm -rf .venv .fivenines
+clean:  ## remove the virtual environment, the built manual and the embedded stack's state
+	rm -rf .venv build .fivenines
 
 check-python:
 	@test -n "$(PYTHON)" || { echo "fivenines needs Python 3.11 or newer with venv. Debian: apt-get install python3 python3-venv; macOS: brew install python" >&2; exit 2; }
@@ -103,4 +110,11 @@ check-python:
 .venv/dev.ok: requirements/dev.txt .venv/run.ok
 	@echo "installing test dependencies into .venv (once)" >&2
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements/dev.txt
+	@touch $@
+
+# An environment of its own, so that the generator's dependencies never decide the product's.
+.venv/docs.ok: requirements/docs.txt | .venv/bin/python
+	@echo "installing the site generator into .venv/docs (once)" >&2
+	@$(BIN)/python -m venv --clear --without-pip .venv/docs
+	@$(BIN)/python -m pip --python .venv/docs/bin/python install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements/docs.txt
 	@touch $@
