@@ -1,0 +1,53 @@
+# This workflow passes actionlint, but it has not run on GitHub yet.
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: debian:12  # .ci/run installs Debian's packages, as root
+      # The tests create network namespaces, kill process trees and run Chromium.
+      options: --privileged --init --shm-size 1g
+    env:
+      LANG: C.UTF-8
+    steps:
+      - name: Install what the checkout and .ci/run need
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git make openssl procps python3 python3-venv systemd tzdata xz-utils
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0  # the upgrade tests run earlier releases
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20  # Debian 12 has 18, which is too old for the AWS SDK in the tests
+      - run: .ci/run
+
+  image:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: docker build --file deploy/Dockerfile --tag fivenines .
+      - run: docker run --rm fivenines --version
