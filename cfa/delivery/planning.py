@@ -18,6 +18,7 @@ from cfa.delivery.record import Record, remaining
 from cfa.delivery.routes import Routes
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
+from cfa.incidents.needed_tables import services_of
 from cfa.incidents.notification import Notification, Reported
 from cfa.messages.titles import NO_INVENTORY
 from fivenines_core.model.fault_barrier import FaultBarrier
@@ -253,7 +254,7 @@ class Planner:
     def _has_page(self, destination: str, services: set[str]) -> bool:
         """Return whether a destination has an open page for one of these services, in any incident."""
         return any(
-            told.stage in ("page", "acknowledged") and tracked.incident.service_of(alert) in services
+            told.stage in ("page", "acknowledged") and services & services_of(tracked.incident, alert, self._inventory)
             for tracked in self.tracked.values()
             if destination in tracked.records
             for told in tracked.records[destination].open

@@ -25,6 +25,7 @@ from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.needed_tables import owner_of_table
 from cfa.incidents.silence import expand_scope
 from cfa.incidents.triage import Evidence, Triage
 from cfa.statistics.burn_rate import burn_rate_severities
@@ -88,7 +89,8 @@ class EvaluatorState:
         """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._indexed_path_count = 0
         self.triage = Triage(
-            Evidence(self._widen_scope, self._causes, self.is_failing, self._is_watched, self._needed), config.inventory
+            Evidence(self._widen_scope, self._causes, self.is_failing, self._is_watched, self._needed, self._suspects),
+            config.inventory,
         )
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
         self.faults = self.triage.faults
@@ -185,6 +187,10 @@ class EvaluatorState:
 
     def _needed(self, service: str) -> NeededService:
         return as_needed(self.checks.monitor(service))
+
+    def _suspects(self, at: float) -> set[str]:
+        tables = self.tables.suspected_tables(at) if self.tables else ()
+        return {owner_of_table(table, self.config.inventory) for table in tables}
 
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
         return not incident.affected or self.checks.is_watched(incident, service, at)

@@ -17,6 +17,7 @@ from cfa.incidents.actions import ANNOTATIONS, OperatorAction
 from cfa.incidents.alert_status import OUTLASTED, RESTORED, AlertStatus, Cause
 from cfa.incidents.followers import Follower, NeededService, needs_under
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
+from cfa.incidents.needed_tables import MAX_WAIT_SECONDS, can_explain, failing_since, services_of
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.fault_barrier import FaultBarrier
@@ -39,6 +40,7 @@ class Evidence:
     * ``is_failing``: whether an alert fails now, by a result that is not older than a time.
     * ``is_watched``: whether an alert has results that still say something at a time.
     * ``needed``: what the checks of a service say about it.
+    * ``suspects``: the services whose tables fail probes at a time, in a scope that has not paged yet.
     """
 
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]]
@@ -46,6 +48,7 @@ class Evidence:
     is_failing: Callable[[Incident, str, float], bool] = lambda *_: True
     is_watched: Callable[[Incident, str, float], bool] = lambda *_: True
     needed: Callable[[str], NeededService] = lambda _: NeededService()
+    suspects: Callable[[float], set[str]] = lambda _: set()
 
 
 class Triage:
@@ -120,9 +123,11 @@ class Triage:
         try:
             alert = self._with_mutes(triaged, alert, part, at)
             if alert.is_audible and (alert.causes or alert.restored_at is not None):
-                alert = self._after_restore(incident, self._after_causes(incident, alert, at), at)
+                alert = self._after_restore(incident, self._after_causes(incident, alert, part, at), at)
             call = triaged.call_for_page(part)
             if alert.is_audible and alert.paged_for != call and call is not None:
+                if self._awaits_cause(incident, alert, part, at):
+                    return alert
                 alert = _paged(alert, STAYS_DOWN if call else incident.reason, at, call)
             if alert.is_audible and (alert.changed_at == at if alert.has_paged else alert.returns):
                 alert = self._with_causes(incident, alert, part, at)
@@ -202,8 +207,7 @@ class Triage:
         return [(mute, name) for mute in mutes for name in needs_under(mute, service, self._inventory, region)]
 
     def _follower(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> Follower:
-        latest = incident.returns_of(part) or part or incident.job
-        since = (latest.since if latest else None) or incident.first_failure_at
+        since = failing_since(incident, part)
 
         def outlasts(recovered_at: float) -> bool:
             due_at = recovered_at + self._page_after(alert)
@@ -235,10 +239,21 @@ class Triage:
             self._by_service = {}
             for triaged in self.incidents.values():
                 for index, alert in enumerate(triaged.alerts):
-                    self._by_service.setdefault(triaged.incident.service_of(alert), []).append((triaged, index))
+                    for service in services_of(triaged.incident, alert, self._inventory):
+                        self._by_service.setdefault(service, []).append((triaged, index))
         for service in services:
             for triaged, index in self._by_service.get(service, ()):
                 yield service, triaged.incident, triaged.alerts[index]
+
+    def _awaits_cause(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> bool:
+        """Return whether a page waits, because tables that its service needs have begun to fail and may page soon."""
+        needed = self._inventory.needed_by(alert.service)
+        return (
+            at < failing_since(incident, part) + MAX_WAIT_SECONDS
+            and bool(needed and needed & self._evidence.suspects(at))
+            and self._evidence.is_failing(incident, alert.service, 0.0)  # it must not end without its page
+            and not self._with_causes(incident, alert, part, at).causes
+        )
 
     def _with_causes(
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
@@ -248,17 +263,19 @@ class Triage:
         names = {
             service
             for service, other, cause in (self._alerts_of(needed) if needed else ())
-            if self.is_explaining(other, cause, at)
+            if self.is_explaining(other, cause, at) and can_explain(other, incident, part, self._inventory)
             if other.id != incident.id or cause.changed_at < ((part and part.since) or 0.0)
         }
         return replace(alert, causes=(*alert.causes, *map(Cause, sorted(names)))) if names else alert
 
-    def _after_causes(self, incident: Incident, alert: AlertStatus, at: float) -> AlertStatus:
+    def _after_causes(
+        self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
+    ) -> AlertStatus:
         """Follow the recovery of an alert's causes. It pages by itself if it outlasts one by its ``page_after``."""
         failing = {
             service
             for service, other, cause in self._alerts_of(each.service for each in alert.causes)
-            if cause.phase == "firing" and cause.has_paged
+            if cause.phase == "firing" and cause.has_paged and can_explain(other, incident, part, self._inventory)
             if not cause.returns or self._evidence.is_failing(other, cause.service, 0.0)  # a return stays open for long
         }
         wait = self._page_after(alert)

@@ -135,8 +135,11 @@ class TriagedIncident:
         latest = max(firing, key=lambda alert: alert.acknowledged_at or 0.0) if is_acknowledged else AlertStatus()
         timeline = [self._annotate_entry(entry) for entry in incident.timeline]
         operators = {alert.service: alert.acknowledged_by for alert in self.alerts}
+        causes = (cause.service for alert in self.alerts for cause in alert.causes if cause.recovered_at is None)
+        elsewhere = (name for name in causes if name not in (*incident.services, incident.cause))
         return replace(
             incident,
+            related=tuple(dict.fromkeys((*incident.related, *elsewhere))),
             affected=tuple(
                 replace(part, acknowledged_by=by) if (by := operators.get(part.service)) else part
                 for part in incident.affected

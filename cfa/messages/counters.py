@@ -2,11 +2,11 @@
 
 from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
 from cfa.messages.message import Fact
-from cfa.messages.store import STORE, operations_text, services_in
+from cfa.messages.store import operations_text, services_in
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
-from fivenines_core.model.subject import part_of
+from fivenines_core.model.subject import STORE, part_of
 
 PAUSE_SECONDS = 60.0
 """An incident's start may be rounded down by this much. Slowness that began even later has come back."""

@@ -6,8 +6,9 @@ from zoneinfo import ZoneInfo
 
 from cfa.messages.description import Description, Situation, some_of
 from cfa.messages.message import Fact
-from cfa.messages.store import STORE, place_of, services_in
+from cfa.messages.store import place_of, services_in
 from fivenines_core.model.reasons import REASONS
+from fivenines_core.model.subject import STORE
 
 MAX_LISTED = 5
 _END = re.compile(r"ends at (\d{4}-\d\d-\d\d \d\d:\d\d) UTC")

@@ -4,13 +4,12 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from cfa.incidents.incident import Incident
+from cfa.incidents.needed_tables import owner_of_table
 from cfa.messages.description import Description, Situation, example_of, failure_phrase, response_facts
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.reasons import step_of
-from fivenines_core.model.subject import service_of
-
-STORE = "store"
+from fivenines_core.model.subject import STORE, service_of
 
 
 class Place(NamedTuple):
@@ -103,6 +102,7 @@ def describe_store(situation: Situation) -> Description:
         services=services,
         facts=(
             *response_facts(example_of(reason, incident.examples)),
+            *_dependent_facts(situation),
             *(_server_facts(incident) if services == (STORE,) else ()),
         ),
         spends_budget=place.keys not in _OBSERVERS,
@@ -122,6 +122,14 @@ def _lead(situation: Situation, place: Place) -> str:
     is_part = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
     overall = f" ({percent(round(failed * extent, 2) or failed * extent)} of the store's total)" if is_part else ""
     return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_part else ''}{overall}."
+
+
+def _dependent_facts(situation: Situation) -> Iterator[Fact]:
+    """Yield the services that this page may stand for. It is usually sent before their own failure is certain."""
+    inventory = situation.inventory
+    owners = {owner_of_table(table, inventory) for table in situation.incident.blast_radius.tables}
+    if names := [name for name in inventory.services if owners & inventory.needed_by(name)]:
+        yield Fact("Needed by", situation.names(names))
 
 
 def _server_facts(incident: Incident) -> Iterator[Fact]:

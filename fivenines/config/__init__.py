@@ -304,7 +304,8 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
 
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the problems of the alert settings in the form of pydantic's errors, located where the user wrote them."""
-    for service, key, message in alert_problems(config.cfa.alerts, config.cfa.inventory.services):
+    has_store = any(not endpoint.service for endpoint in config.canary.endpoints)
+    for service, key, message in alert_problems(config.cfa.alerts, config.cfa.inventory.services, has_store=has_store):
         is_shorthand = getattr(config.services.get(service), key, None)
         location = ("services", service) if is_shorthand else ("cfa", "alerts", "services", service)
         yield _error((*location, key), message)

@@ -19,6 +19,7 @@ from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.subject import STORE
 
 
 class AlertProblem(NamedTuple):
@@ -129,13 +130,13 @@ def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: 
     )
 
 
-def alert_problems(alerts: Alerts, names: Collection[str]) -> Iterator[AlertProblem]:
-    """Yield settings that name no service in ``names``, and circular dependencies."""
+def alert_problems(alerts: Alerts, names: Collection[str], *, has_store: bool = False) -> Iterator[AlertProblem]:
+    """Yield settings that name no service in ``names``, and circular dependencies. A probed store can be needed too."""
     for service, own in alerts.services.items():
         if service not in names:
             yield AlertProblem(service, "", _unknown_service(service, names))
         for needed in own.needs:
-            if needed not in names:
+            if needed not in names and not (has_store and needed == STORE):
                 yield AlertProblem(service, "needs", _unknown_service(needed, names))
     try:
         TopologicalSorter({service: own.needs for service, own in alerts.services.items()}).prepare()

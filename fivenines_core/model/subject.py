@@ -13,6 +13,9 @@ from fivenines_core.wire.series import Reading, Series
 if TYPE_CHECKING:
     from fivenines_core.wire.totals import TotalKey
 
+STORE = "store"
+"""The service of the database tables that belong to no other."""
+
 
 class Subject(NamedTuple):
     """One check of a service at one address, as seen from one location.

@@ -38,6 +38,8 @@ from cfa.statistics.observers import ObserverTrust
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.series import FeedEntry
 
+SUSPECT_SECONDS = 5.0
+"""A scope without a failure for this long is unlikely to page soon."""
 _PROGRESS = ("evaluated_at", "looked_at_sequence", "failed_at", "episode_at")
 
 
@@ -89,6 +91,17 @@ class TableProbeDetector:
         if any(event.event == "closed" for event in events):
             self._reset_after_close(at)
         return events
+
+    def suspected_tables(self, at: float) -> set[str]:
+        """Return the tables whose probes are failing in a blamed scope that has not paged."""
+        blamed = {node: each.case for node, each in self.alerts.candidates.items()}
+        blamed |= {alert.node: alert for alert in self.alerts.open}
+        return {
+            self.statistics.cube.paths[place].table
+            for alert in blamed.values()
+            if not alert.paged and at - alert.tally.last_failure_received < SUSPECT_SECONDS
+            for place in alert.tally.failed_places
+        }
 
     def _needs_evaluation(self, at: float) -> bool:
         """Return whether an evaluation is due and could change something: it is costly, so healthy periods skip it."""
