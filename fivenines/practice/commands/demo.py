@@ -1,6 +1,7 @@
 """The command ``fivenines demo``: run the bundled store and its monitoring on this machine (shell)."""
 
 import asyncio
+import textwrap
 
 import typer
 
@@ -10,6 +11,7 @@ from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption
 from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
+from fivenines.practice.demo.shop_config import shop_yaml
 from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
 from fivenines.practice.demo.wiring import resolve
@@ -56,6 +58,9 @@ def resolve_demo(config: Config) -> Config:
 
 
 def _print_welcome(stack: Stack) -> None:
+    if text := shop_yaml(stack.config):
+        typer.echo("\n  A sample shop keeps its data in the store. This is its part of fivenines.yaml:\n")
+        typer.echo(textwrap.indent(text.rstrip(), "    "))
     consoles = [f"{name} {url}" for name, url in stack.config.console.regions.items()]
     drill = "region-power-off" if len(consoles) > 1 else "zone-power-off"
     typer.echo(f"\n  Console   {' · '.join(consoles) or stack.state()['console']}")

@@ -22,6 +22,7 @@ from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve
 from fivenines.embedded.resolved import RESOLVED, saved_variables
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
 from fivenines_core.io.optional_output import make_output_optional
+from fivenines_core.model.listening import listener_url
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
@@ -52,9 +53,11 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
 
 
 def _traffic(config: Config) -> Awaitable[None]:
+    from fivenines.practice.demo.shop_config import has_shop  # noqa: PLC0415
     from fivenines.practice.demo.traffic import run as run_traffic  # noqa: PLC0415
 
-    return run_traffic(config.traffic)
+    console_url = listener_url(config.console.host, config.console.port)
+    return run_traffic(config.traffic, console_url if has_shop(config) else None)
 
 
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:

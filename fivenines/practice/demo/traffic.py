@@ -2,7 +2,8 @@
 
 Two sample applications play the store's customers. They retry like an AWS SDK: up to three attempts, each at the next
 router (a front-end server of the store). They report their results through :mod:`fivenines.practice.demo.sdk_events`. The
-``load`` fault is a flood of writes to a single key.
+``load`` fault is a flood of writes to a single key. One application is also a web shop
+(:mod:`fivenines.practice.demo.shop`), which shares the admin API's port.
 """
 
 import asyncio
@@ -16,6 +17,7 @@ from typing import Any
 
 import aiohttp
 from aiohttp import web
+from aiohttp.typedefs import Handler
 
 from canary.dynamodb.signature import CONTENT_TYPE, Signer
 from collector.customers.recorder import Recorder
@@ -23,6 +25,8 @@ from collector.customers.vocabulary import outcome_of
 from fivenines.config import TrafficConfig
 from fivenines.embedded import secrets
 from fivenines.practice.demo.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency
+from fivenines.practice.demo.shop import CUSTOMER_PATHS, Shop
+from fivenines.practice.demo.shop_config import JOB_TOKEN, TABLE
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening
@@ -53,8 +57,8 @@ class SampleApplication:
 
     async def call(
         self, api: str, parameters: dict[str, Any], attempts: int = ATTEMPTS, *, reported: bool = True
-    ) -> None:
-        """Make one call, retrying like an SDK.
+    ) -> bytes | None:
+        """Make one call, retrying like an SDK, and return the response's body if it succeeds.
 
         With ``reported=False`` the result is not sent to the collector. The ``load`` fault uses that, because its
         writes must not count as customer traffic.
@@ -66,7 +70,7 @@ class SampleApplication:
             request = SdkRequest(
                 api=api, table=parameters["TableName"], strong=parameters.get("ConsistentRead", False), host="", at=0.0
             )
-            await self._attempt(request, body)
+            reply = await self._attempt(request, body)
             if sink is not None:
                 sink.attempt(request)
             outcome, _reason = outcome_of(request.status, request.code, request.exception)
@@ -78,9 +82,10 @@ class SampleApplication:
         if sink is not None:
             request.at = at
             sink.call(set_latency(request, began))
+        return reply if request.status == 200 else None
 
-    async def _attempt(self, request: SdkRequest, body: bytes) -> None:
-        url = next(self._routers)
+    async def _attempt(self, request: SdkRequest, body: bytes) -> bytes:
+        url, reply = next(self._routers), b""
         target = f"DynamoDB_20120810.{request.api}"
         digest = hashlib.sha256(body).hexdigest()
         request.host = url.removeprefix("http://")
@@ -105,6 +110,7 @@ class SampleApplication:
             request.status, request.request_id = response.status, response.headers.get("x-amzn-RequestId")
             request.code = _error_code(reply) if response.status >= 400 else None
         set_latency(request, began)
+        return reply
 
     async def random_call(self) -> None:
         """Make one call for a random key, with three reads for every write on average."""
@@ -150,7 +156,7 @@ async def generate_load(application: SampleApplication, fault: dict[str, Any]) -
     size = 400 + 1024 * ((fault.get("units") or 1) - 1)
     item = {"pk": {"S": fault["key"]}, "sk": {"S": "current"}, "note": {"S": "y" * size}}
     parameters = {"TableName": fault["table"], "Item": item}
-    in_flight: set[asyncio.Task[None]] = set()
+    in_flight: set[asyncio.Task[bytes | None]] = set()
     started, sent = time.monotonic(), 0
     while True:
         due = int((time.monotonic() - started) * float(fault["rate"]))
@@ -171,16 +177,23 @@ class _TrafficAdminApi:
         self._load_application = loader
         self._loads: dict[str, asyncio.Task[None]] = {}
 
-    def application(self) -> web.Application:
-        application = web.Application(client_max_size=64 * 1024, middlewares=[self._access.guard])
+    def application(self, shop: Shop | None) -> web.Application:
+        application = web.Application(client_max_size=64 * 1024, middlewares=[self._guard])
         application.add_routes(
             [
                 web.get("/ready", self._ready),
                 web.post("/faults", self._add),
                 web.delete("/faults/{id}", self._remove),
+                *(shop.routes() if shop else ()),
             ]
         )
         return application
+
+    @web.middleware
+    async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        if request.path not in CUSTOMER_PATHS:
+            self._access.check(request)
+        return await handler(request)
 
     async def _ready(self, _request: web.Request) -> web.StreamResponse:
         return web.json_response(
@@ -210,8 +223,8 @@ class _TrafficAdminApi:
         await asyncio.gather(*self._loads.values(), return_exceptions=True)
 
 
-async def run(config: TrafficConfig) -> None:
-    """Run the sample applications until cancelled."""
+async def run(config: TrafficConfig, console_url: str | None = None) -> None:
+    """Run the sample applications until cancelled. The shop runs only with a console, which its job pings."""
     timeout = aiohttp.ClientTimeout(total=ATTEMPT_SECONDS)
     connector = tcp_connector(limit=256)
     async with http_session(timeout=timeout, connector=connector) as session:
@@ -224,8 +237,15 @@ async def run(config: TrafficConfig) -> None:
         admin = _TrafficAdminApi(
             AccessPolicy(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader
         )
+        shop = Shop(applications[config.tables.index(TABLE)].call) if console_url else None
         try:
-            async with listening(admin.application(), config.admin_host, config.admin_port):
+            async with (
+                listening(admin.application(shop), config.admin_host, config.admin_port),
+                asyncio.TaskGroup() as group,
+            ):
+                if shop:
+                    await shop.visited.wait()  # it starts before the store is ready, and the canaries after that
+                    group.create_task(shop.run_job(session, f"{console_url}/ping/{JOB_TOKEN}"))
                 await send_steady_traffic(config, applications)
                 await asyncio.Event().wait()
         finally:

@@ -1,4 +1,4 @@
-"""Point the monitoring components at the bundled store, and list the components of the whole stack (pure)."""
+"""Point the monitoring components at the bundled store, and list the components of the whole stack (shell)."""
 
 from pathlib import Path
 from typing import Any
@@ -14,6 +14,7 @@ from fivenines.config.regions import CSM_PORT, console_urls, is_witness
 from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
 from fivenines.embedded.wiring import fill_defaults, resolve_monitoring, secrets_dir
 from fivenines.practice.demo import global_canaries
+from fivenines.practice.demo.shop_config import can_run_shop, has_shop, with_shop
 from fivenines_core.model.listening import ListenAddress, listener_url
 
 ACCESS_KEY_ID = "fivenines"
@@ -39,8 +40,9 @@ def store_config(config: Config, state_dir: Path) -> ClusterConfig:
     return fill_defaults(config.cluster, filled).model_copy(update={"tables": global_canaries.tables(config.cluster)})
 
 
-def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
+def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool = True) -> Config:
     """Resolve the configuration of the stack with the bundled store from its topology, keeping the user's settings."""
+    shop = shop and can_run_shop(config)
     cluster = store_config(config, state_dir)
     canary = _canary_config(config, topology, state_dir)
     collector = fill_defaults(config.collector, {"scrape": _scrape_targets(topology)})
@@ -62,7 +64,8 @@ def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
     regions = {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
     console = fill_defaults(config.console, {"show_drills": True, **regions})
     sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
-    resolved = resolve_monitoring(config.model_copy(update=sections), state_dir)
+    config = config.model_copy(update=sections)
+    resolved = resolve_monitoring(with_shop(config) if shop else config, state_dir)
     return resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)})
 
 
@@ -138,11 +141,12 @@ def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec,
         return zones
     dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
     traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
+    traffic_wave = 0 if has_shop(config) else 1  # the shop must listen before the canaries probe it
     return (
         dns,
         *zones,
         *monitoring_components(config),
-        ComponentSpec("traffic", "traffic", None, f"{listener_url(*traffic)}/ready", 1, (traffic,)),
+        ComponentSpec("traffic", "traffic", None, f"{listener_url(*traffic)}/ready", traffic_wave, (traffic,)),
     )
 
 

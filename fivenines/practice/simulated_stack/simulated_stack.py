@@ -62,7 +62,7 @@ def prepare_config(config: Config, folder: Path) -> tuple[Config, Topology]:
     config = config.model_copy(update={"canary": canary})
     secrets.ensure(folder)
     topology = build(config.cluster, single=False)
-    resolved = with_default_hooks(resolve(config, topology, folder))
+    resolved = with_default_hooks(resolve(config, topology, folder, shop=False))
     certificates.ensure(resolved.cluster, topology)
     return resolved, topology
 

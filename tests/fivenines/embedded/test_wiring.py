@@ -48,7 +48,8 @@ def test_the_bundled_store_gets_fewer_fresh_connections(canary: str, fresh: set[
     """Not where the user has chosen a cadence, or watches a store of their own."""
     planned = groups(resolved(f"canary: {canary}").canary)
     for connection, cadences in (("fresh", fresh), ("pooled", pooled)):
-        assert {one.cadence_seconds for one in planned for c in one.cells if c.connection == connection} == cadences
+        of_tables = [(one, cell) for one in planned for cell in one.cells if cell.operation != "check"]
+        assert {one.cadence_seconds for one, cell in of_tables if cell.connection == connection} == cadences
 
 
 def test_every_server_is_scraped_and_every_cell_expected() -> None:

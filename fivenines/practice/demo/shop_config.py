@@ -1,0 +1,55 @@
+"""Add the sample shop's service, which ``shop.yaml`` describes, to the demo's configuration (shell)."""
+
+import json
+from pathlib import Path
+
+import yaml
+
+from fivenines.config import Config
+from fivenines.config.shorthand import expand_shorthand
+from fivenines_core.model.listening import listener_url
+from fivenines_core.model.ping_token import ping_token_digest
+
+SERVICE, TABLE = "demo-shop", "sessions"
+"""The name is unlikely to be that of a user's service, which would inherit its history."""
+WRITTEN_URL, JOB_TOKEN = "http://127.0.0.1:8094", "demo-shop-job-not-a-secret"
+"""As in ``shop.yaml``."""
+
+
+def can_run_shop(config: Config) -> bool:
+    """Return whether the user's settings leave the shop its name, its table and the bundled store, in the first region."""
+    cluster, traffic = config.cluster, config.traffic
+    has_table = TABLE in traffic.tables and any(table.name == TABLE for table in cluster.tables)
+    is_rewired = config.canary.endpoints or traffic.routers or cluster.credentials
+    is_wanted = traffic.requests_per_second > 0 and cluster.region == cluster.region_names[0]
+    return is_wanted and has_table and not is_rewired and SERVICE not in config.cfa.inventory.services
+
+
+def has_shop(resolved: Config) -> bool:
+    """Return whether a resolved configuration monitors the shop."""
+    job = resolved.cfa.jobs.get(SERVICE)
+    return job is not None and job.token_sha256 == ping_token_digest(JOB_TOKEN)
+
+
+def shop_yaml(resolved: Config) -> str:
+    """Return the shop's part of ``fivenines.yaml``, or "" if this demo has no shop."""
+    return _read(resolved) if has_shop(resolved) else ""
+
+
+def _read(config: Config) -> str:
+    text = Path(__file__).with_name("shop.yaml").read_text(encoding="utf-8")
+    return text.replace(WRITTEN_URL, listener_url(config.traffic.admin_host, config.traffic.admin_port))
+
+
+def with_shop(config: Config) -> Config:
+    """Add the shop's check, job and alert settings. ``services`` stays empty, because that is what marks the demo."""
+    shop = Config.model_validate_json(json.dumps(expand_shorthand(yaml.safe_load(_read(config)))))
+    canary, cfa = config.canary, config.cfa
+    checks = (check.model_copy(update={"locations": canary.zones}) for check in shop.canary.checks)
+    added = {
+        "services": {**cfa.services, **shop.cfa.services},
+        "jobs": {**cfa.jobs, **shop.cfa.jobs},
+        "alerts": cfa.alerts.model_copy(update={"services": {**cfa.alerts.services, **shop.cfa.alerts.services}}),
+    }
+    canary = canary.model_copy(update={"checks": (*canary.checks, *checks)})
+    return config.model_copy(update={"canary": canary, "cfa": cfa.model_copy(update=added)})
