@@ -101,7 +101,7 @@ check-python:
 	@echo "making .venv with $(PYTHON)" >&2
 	@$(PYTHON) -m venv .venv
 
-.venv/run.ok: requirements/run.txt pyproject.toml fivenines_core/__init__.py | .venv/bin/python
+.venv/run.ok: requirements/run.txt pyproject.toml fivenines_core/model/release.py | .venv/bin/python
 	@echo "installing dependencies into .venv (once)" >&2
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements/run.txt
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps -e .

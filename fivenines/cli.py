@@ -10,7 +10,7 @@ import typer
 
 from fivenines.commands.command_table import COMMANDS, JOINED_COMMANDS, SECTIONS, LazyCommands, is_for_joined_canary
 from fivenines.commands.repeated_options import NoRepeatedOptionsGroup
-from fivenines_core import __version__
+from fivenines_core.model.release import __version__
 
 
 class _RootGroup(NoRepeatedOptionsGroup):

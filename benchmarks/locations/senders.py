@@ -12,8 +12,8 @@ import msgspec
 from benchmarks.locations.fleet import CHECKS, Location
 from canary.reporting.http import POST_TIMEOUT_SECONDS
 from canary.reporting.reporter import PAUSE_SECONDS
-from fivenines_core import __version__
 from fivenines_core.model.join_token import JoinToken
+from fivenines_core.model.release import __version__
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate
 from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import decode_confirmation_requests

@@ -14,7 +14,7 @@ from fivenines.backup.scratch import require_space, scratch_folder
 from fivenines.backup.snapshot import copy_config, copy_state, state_size
 from fivenines.backup.storage import Storage
 from fivenines.backup.verify import FORMATS, Steps, Verified, no_progress, unpack_and_verify
-from fivenines_core import __version__
+from fivenines_core.model.release import __version__
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ import os
 
 from prometheus_client import CollectorRegistry, Gauge
 
-from fivenines_core import __version__
+from fivenines_core.model.release import __version__
 from fivenines_core.wire.versions import version_text
 
 VERSION = version_text(os.environ.get("FIVENINES_VERSION", "")) or __version__

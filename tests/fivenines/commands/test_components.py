@@ -9,7 +9,7 @@ from fivenines.cli import app
 from fivenines.commands.options import load_effective_config
 from fivenines.config import Config
 from fivenines.embedded.resolved import save
-from fivenines_core import __version__
+from fivenines_core.model.release import __version__
 
 
 def test_a_part_runs_by_the_named_file_whatever_a_stack_has_left_there(
