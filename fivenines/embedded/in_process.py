@@ -74,6 +74,8 @@ async def _taking_backups(reloader: Reloader) -> AsyncIterator[None]:
     """Follow the schedule of backups during the block, from the time that the configuration first has one."""
 
     async def follow_schedule() -> None:
+        if reloader.config.backup is None:  # a ticket may be open from before a restart
+            TROUBLES.clear(TroubleKind.BACKUP_FAILED, "backup")
         await reloader.wait_for(lambda config: config.backup is not None)
         from fivenines.backup.schedule import BackupSchedule  # noqa: PLC0415
 

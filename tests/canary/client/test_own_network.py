@@ -7,13 +7,14 @@ from typing import Any
 
 import pytest
 
-from canary.client import attempt, pooled_attempt, resolver
+from canary.client import attempt, resolver
 from canary.client.attempt import record_failure
 from canary.client.classify import TIMEOUT_REASONS
 from canary.client.own_network import has_ipv6, has_network
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
+from canary.dynamodb import pooled_attempt
 from canary.kinds.http import HttpCheck
 from fivenines_core.wire.observation import Phase
 from tests.canary.running.fake_stack import free_ports, running
