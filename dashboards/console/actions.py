@@ -1,6 +1,7 @@
 """Forward operators' actions (acknowledge, note, resolve, publish, silence) from the console to the alarm engine (shell).
 
-The alarm engine checks the token or the session. The console has write access of its own only for single sign-on.
+The alarm engine checks the token or the session. The console has write access of its own only for single sign-on
+and for an extension's guest.
 """
 
 from collections.abc import Callable

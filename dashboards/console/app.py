@@ -13,6 +13,7 @@ from prometheus_client import CollectorRegistry
 from dashboards.config import ConsoleConfig
 from dashboards.console.actions import ActionRoutes
 from dashboards.console.engine_client import AlarmEngineClient, EngineResponse, Unavailable
+from dashboards.console.extension import Extension, MakeExtension
 from dashboards.console.histories import HistoryCache
 from dashboards.console.link_pages import LinkPages
 from dashboards.console.metrics import ConsoleMetrics
@@ -59,12 +60,19 @@ class Console:
     """The console's web application, backed by one alarm engine."""
 
     def __init__(
-        self, config: ConsoleConfig, engine: AlarmEngineClient, metrics: ConsoleMetrics, access: AccessPolicy
+        self,
+        config: ConsoleConfig,
+        engine: AlarmEngineClient,
+        metrics: ConsoleMetrics,
+        access: AccessPolicy,
+        extension: Extension,
     ) -> None:
         self._config = config
         self._engine = engine
         self._metrics = metrics
-        self._visitors, self._renderer = Visitors(config, engine, access), Renderer(config, engine)
+        self._extension = extension
+        self._visitors = Visitors(config, engine, access, extension)
+        self._renderer = Renderer(config, engine, extension)
         self._links = LinkPages(engine, self._renderer, self._visitors)
         self._static_files = {file.name: file for file in (HERE / "static").iterdir()}
 
@@ -79,6 +87,7 @@ class Console:
         self._links.add_routes(app.router)
         ActionRoutes(self._engine, self._visitors, renderer.clear_cache).add_routes(app.router)
         PingRoutes(self._engine).add_routes(app.router)
+        self._extension.add_routes(app.router, self._visitors.user)
         app.router.add_get("/api/health", self._health)
         for path in PROXIED_QUERY_PARAMETERS:
             app.router.add_get(path, self._proxy)
@@ -171,7 +180,10 @@ def _not_ready_reason(response: EngineResponse) -> str:
 
 
 async def run(
-    config: ConsoleConfig, ready: asyncio.Event | None = None, registry: CollectorRegistry | None = None
+    config: ConsoleConfig,
+    ready: asyncio.Event | None = None,
+    registry: CollectorRegistry | None = None,
+    extension: MakeExtension = Extension,
 ) -> None:
     """Serve the console until cancelled, setting ``ready`` once it listens. Raises OSError if the port is taken."""
     metrics = ConsoleMetrics(registry)
@@ -185,7 +197,7 @@ async def run(
     )
     async with http_session() as session:
         engine = AlarmEngineClient(config.cfa, session, config.cfa_token_file)
-        app = Console(config, engine, metrics, access).application()
+        app = Console(config, engine, metrics, access, extension(engine)).application()
         try:
             async with listening(app, config.host, config.port, options):
                 logger.info("console listens on %s", listener_url(config.host, config.port))

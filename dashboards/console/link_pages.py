@@ -65,7 +65,8 @@ class LinkPages:
 
     async def _show_session(self, request: web.Request) -> web.Response:
         user = await self._visitors.user(request)
-        return json_response({"user": user, "can_sign_out": bool(user and not self._visitors.proxy_user(request))})
+        has_session = self._visitors.session_of(request) and not self._visitors.proxy_user(request)
+        return json_response({"user": user, "can_sign_out": bool(user and has_session)})
 
     async def _sign_out(self, request: web.Request) -> web.Response:
         check_origin(request)

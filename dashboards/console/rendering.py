@@ -11,7 +11,7 @@ import re
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -23,6 +23,8 @@ from aiohttp.typedefs import Handler
 from dashboards.config import ConsoleConfig
 from dashboards.console import graphs, incident, jobs, locations, matrix, overview, service_detail, wording
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
+from dashboards.console.extension import Extension
+from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
@@ -32,6 +34,7 @@ if TYPE_CHECKING:
 
 CACHE_SECONDS = 0.25
 FRAME_CACHE_SECONDS = 10.0
+TEMPLATES_WITH_PANEL = ("services.html", "incident.html")
 PATH_PREFIX = re.compile(r"(/[\w~-][\w.~-]*)+/?", re.ASCII)
 """A usable ``X-Forwarded-Prefix``: a plain path, which cannot name another host."""
 
@@ -65,8 +68,8 @@ class _Rendered:
 class Renderer:
     """Renders templates, and briefly caches each rendered page by URL."""
 
-    def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient) -> None:
-        self._config, self._engine = config, engine
+    def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient, extension: Extension) -> None:
+        self._config, self._engine, self._extension = config, engine, extension
         self._time_zone, self._is_distributed, self._frame_expires_at = "UTC", False, 0.0
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
 
@@ -84,7 +87,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"config": self._config}
+        templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
         return templates
 
@@ -118,6 +121,8 @@ class Renderer:
 
     async def _render(self, viewer: Viewer, request: web.Request) -> _Rendered:
         view, _ = await asyncio.gather(_view_or_error(viewer, request), self._refresh_frame())
+        if view.template in TEMPLATES_WITH_PANEL:
+            view = replace(view, values={**view.values, "panel": await self._extension.panel(root_of(request))})
         return _Rendered(view.status, self.render_text(view, request).encode())
 
     async def _refresh_frame(self) -> None:

@@ -3,11 +3,13 @@
 import contextlib
 import ipaddress
 import re
+from pathlib import Path
 
 from aiohttp import web
 
 from dashboards.config import ConsoleConfig
 from dashboards.console.engine_client import AlarmEngineClient
+from dashboards.console.extension import Extension
 from fivenines_core.io.access import AccessPolicy, presented_token
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
@@ -22,8 +24,10 @@ COOKIE_SECONDS = 400 * 86_400
 class Visitors:
     """The console's rules for who may read and act. It remembers nobody, so a removal takes effect at once."""
 
-    def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient, access: AccessPolicy) -> None:
-        self._config, self._engine, self._access = config, engine, access
+    def __init__(
+        self, config: ConsoleConfig, engine: AlarmEngineClient, access: AccessPolicy, extension: Extension
+    ) -> None:
+        self._config, self._engine, self._access, self._extension = config, engine, access, extension
         # The consoles of several regions may differ only in their ports, which cookies ignore.
         self._cookie = "fivenines_session" + re.sub(r"[^A-Za-z0-9]", "_", f"_{config.region}" if config.region else "")
 
@@ -62,6 +66,11 @@ class Visitors:
             return None
 
     async def user(self, request: web.Request) -> User | None:
+        """Return the person who is signed in, or else the extension's guest."""
+        guest = self._extension.guest(request)
+        return await self.signed_in(request) or (guest.user if guest else None)
+
+    async def signed_in(self, request: web.Request) -> User | None:
         """Return the person who is signed in."""
         return self.proxy_user(request) or await self._ask(self.session_of(request))
 
@@ -75,7 +84,7 @@ class Visitors:
             return True
         token = presented_token(request).decode(errors="replace")
         is_usable = config.private and token and token.isprintable()
-        return bool(await self.user(request) or (is_usable and await self._ask(f"Bearer {token}")))
+        return bool(await self.signed_in(request) or (is_usable and await self._ask(f"Bearer {token}")))
 
     async def operator(self, request: web.Request) -> tuple[str, str]:
         """Return the ``Authorization`` for an action, and the verified name; the holder of the token types one.
@@ -88,18 +97,23 @@ class Visitors:
             check_origin(request)
         if has_token:
             return header, ""
-        if (user := await self.user(request)) is None:
+        if (user := await self.signed_in(request)) is None:
+            if guest := self._extension.guest(request):
+                return _bearer("cfa.operator_token_file", guest.token_file), guest.user.name
             detail = "sign in, or send the token of cfa.operator_token_file, in UTF-8, as Authorization: Bearer TOKEN"
             raise RequestRejected(401, "unauthorized", detail)
         if user.role != "operator":
             raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
-        return self._own_token() if proxied else self.session_of(request), user.name
+        if proxied and self._config.login:
+            return _bearer("console.login.token_file", self._config.login.token_file), user.name
+        return self.session_of(request), user.name
 
-    def _own_token(self) -> str:
-        with contextlib.suppress(OSError, ValueError):
-            if self._config.login and self._config.login.token_file:
-                return f"Bearer {read_token(self._config.login.token_file)}"
-        raise RequestRejected(503, "token_unreadable", "console.login.token_file must hold the operator's token")
+
+def _bearer(setting: str, file: Path | None) -> str:
+    with contextlib.suppress(OSError, ValueError):
+        if file:
+            return f"Bearer {read_token(file)}"
+    raise RequestRejected(503, "token_unreadable", f"{setting} must hold the operator's token")
 
 
 def check_origin(request: web.Request) -> None:

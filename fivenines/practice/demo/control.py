@@ -3,7 +3,7 @@
 The stack is the bundled demo store with its monitoring, running as child processes on this machine. ``fivenines
 fault``, ``fivenines drill`` and the alarm engine's mitigation hooks use the socket. It is a Unix socket that only its
 owner can open, and it speaks HTTP: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST
-/mitigations``.
+/mitigations``, ``POST /shop/deployment``.
 """
 
 import hashlib
@@ -61,6 +61,7 @@ async def serve_control_socket(
             web.get("/faults", _list_handler(faults)),
             web.post("/faults", _add_handler(faults)),
             web.delete("/faults/{id}", _remove_handler(faults)),
+            web.post("/shop/deployment", _deploy_handler(faults)),
             web.get("/mitigations", _mitigations_handler(mitigations)),
             web.post("/mitigations", _mitigate_handler(mitigations)),
         ]
@@ -118,6 +119,17 @@ def _remove_handler(faults: FaultControl) -> Handler:
     return handle
 
 
+def _deploy_handler(faults: FaultControl) -> Handler:
+    async def handle(request: web.Request) -> web.StreamResponse:
+        try:
+            await faults.deploy_bad_shop(float((await request.json())["lasts"]))
+        except (FaultRefused, ValueError, KeyError, TypeError) as error:
+            return web.json_response({"error": describe_error(error)}, status=422)
+        return web.json_response({})
+
+    return handle
+
+
 def _mitigations_handler(mitigations: Mitigations) -> Handler:
     async def handle(_request: web.Request) -> web.StreamResponse:
         return web.json_response({"withdrawn": mitigations.view()})
@@ -170,6 +182,10 @@ class ControlClient:
     async def remove(self, fault_id: str) -> dict[str, Any]:
         """Remove a fault; raise :class:`ControlError` if it is not active."""
         return await self._call("DELETE", f"/faults/{fault_id}")
+
+    async def deploy_bad_shop(self, lasts: float) -> None:
+        """Break the shop for ``lasts`` seconds; raise :class:`ControlError` if it does not answer."""
+        await self._call("POST", "/shop/deployment", {"lasts": lasts})
 
     async def _call(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
         if not self._path.exists():

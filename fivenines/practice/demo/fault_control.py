@@ -20,6 +20,7 @@ from fivenines.config import Config
 from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_fault
 from fivenines.practice.demo.supervisor import Supervisor
 from fivenines_core.io.http_client import http_session
+from fivenines_core.model.listening import listener_url
 
 logger = logging.getLogger("fivenines")
 
@@ -98,6 +99,26 @@ class FaultControl:
         await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in active.plan.send_to))
         logger.info("fault_removed id=%s kind=%s", fault_id, active.fault.kind)
         return time.time()
+
+    async def deploy_bad_shop(self, lasts: float) -> None:
+        """Deploy the shop's broken version, and roll it back after ``lasts`` seconds; raise :class:`FaultRefused`."""
+        if earlier := self._timers.get("shop"):
+            earlier.cancel()
+        self._timers["shop"] = asyncio.create_task(self._roll_back_shop(lasts))  # also if the response is lost
+        await self._call_shop("PUT")
+
+    async def _roll_back_shop(self, after_seconds: float) -> None:
+        await asyncio.sleep(after_seconds)
+        with contextlib.suppress(FaultRefused):  # a shop that is down starts with its good version
+            await self._call_shop("DELETE")
+
+    async def _call_shop(self, method: str) -> None:
+        url = f"{listener_url(self._config.traffic.admin_host, self._config.traffic.admin_port)}/shop/deployment"
+        try:
+            async with self._session() as session, session.request(method, url, raise_for_status=True):
+                pass
+        except (aiohttp.ClientError, TimeoutError, OSError) as error:
+            raise FaultRefused(f"the shop does not answer: {str(error) or type(error).__name__}") from error
 
     async def resend_faults(self, process_name: str) -> None:
         """Send a process that has just started all the active faults that apply to it."""

@@ -60,12 +60,19 @@ def _traffic(config: Config) -> Awaitable[None]:
     return run_traffic(config.traffic, console_url if has_shop(config) else None)
 
 
+def _console(config: Config) -> Awaitable[None]:
+    from fivenines.practice.demo.console import run as run_console  # noqa: PLC0415
+
+    return run_console(config)
+
+
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:
     """Run a component in this process until it is stopped."""
 
     def make_coroutine() -> Awaitable[None]:
         live = LiveConfig(config.canary)
-        coroutine = _traffic(config) if kind == "traffic" else component_coroutine(kind, config, zone, live=live)
+        own = {"traffic": _traffic, "console": _console}.get(kind)
+        coroutine = own(config) if own else component_coroutine(kind, config, zone, live=live)
         tune_gc()
         if kind == "canary":
             return _updated_by_supervisor(coroutine, live, config.state_dir, f"canary-{zone}")

@@ -1,0 +1,160 @@
+"""The demo's additions to the console: buttons that start a drill, and the messages that it causes (shell)."""
+
+import asyncio
+import math
+import time
+from collections.abc import Awaitable, Callable
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import jinja2
+from aiohttp import web
+from prometheus_client import CollectorRegistry
+
+from cfa.config.destinations import LOG_NAME, destinations_by_name
+from cluster.faults.fault import Fault
+from dashboards.console import app
+from dashboards.console.engine_client import AlarmEngineClient
+from dashboards.console.extension import Extension, FindUser, Guest
+from dashboards.console.visitors import check_origin
+from fivenines.config import Config
+from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
+from fivenines.practice.demo.sent_messages import sent_since
+from fivenines.practice.demo.shop_config import shop_yaml
+from fivenines_core.io.access import READ_METHODS
+from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.listening import is_loopback
+from fivenines_core.wire.api_incidents import Incident, Incidents
+from fivenines_core.wire.people import User
+
+HERE = Path(__file__).parent
+DRILL_SECONDS = 45.0
+"""Long enough to read the page and acknowledge it."""
+PROXY_HEADERS = ("Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP")
+
+
+class Drill(NamedTuple):
+    """A button, what the panel says during and after its fault, and the call that causes it for some seconds."""
+
+    label: str
+    during: str
+    after: str
+    cause: Callable[[float], Awaitable[object]]
+
+
+def _drills(config: Config, control: ControlClient) -> dict[str, Drill]:
+    zone = config.cluster.zones[0]
+    return {
+        "zone": Drill(
+            "A zone loses power",
+            f"Zone {zone} has no power: its servers and canaries are off. The power returns",
+            f"Zone {zone} has power again.",
+            partial(control.add, Fault(kind="power_off", zone=zone)),
+        ),
+        "shop": Drill(
+            "The shop gets a bad deployment",
+            "The shop runs a broken version. It is rolled back",
+            "The shop has been rolled back.",
+            control.deploy_bad_shop,
+        ),
+    }
+
+
+class DrillPanel(Extension):
+    """Runs one drill at a time, and lets a browser on this machine act without a token."""
+
+    def __init__(self, config: Config, engine: AlarmEngineClient) -> None:
+        super().__init__(engine)
+        self._config, self._control = config, ControlClient(config.state_dir)
+        self._drills, self._shop_yaml = _drills(config, self._control), shop_yaml(config)
+        if not self._shop_yaml:
+            del self._drills["shop"]
+        self._latest: Drill | None = None
+        self._started_at, self._ends_at = time.time(), 0.0
+        self._starting = asyncio.Lock()
+        self._templates = jinja2.Environment(
+            loader=jinja2.FileSystemLoader(HERE), autoescape=True, undefined=jinja2.StrictUndefined
+        )
+
+    def add_routes(self, router: web.UrlDispatcher, find_user: FindUser) -> None:
+        """Register a route for each button, and the panel's style sheet."""
+        router.add_get("/demo/panel.css", _style_sheet)
+        for name, drill in self._drills.items():
+            router.add_post(f"/demo/drills/{name}", partial(self._press, drill, find_user))
+
+    def guest(self, request: web.Request, /) -> Guest | None:
+        """Treat a browser on this machine as an operator, unless the console has a login."""
+        console = self._config.console
+        if console.private or console.read_token_file or console.login or not _is_local_browser(request):
+            return None
+        return Guest(User("demo", "operator"), self._config.cfa.operator_token_file)
+
+    async def panel(self, root: str, /) -> str:
+        """Render the buttons, the state of the latest drill, and the messages since it started."""
+        cfa = self._config.cfa
+        url = destinations_by_name(cfa.destinations)[LOG_NAME].url
+        log = Path(url.removeprefix("file://")) if url else cfa.data_dir / "pages.log"
+        return self._templates.get_template("panel.html").render(
+            root=root,
+            drills=self._drills,
+            latest=self._latest,
+            incidents=await self._open_pages(),
+            seconds_left=self._seconds_left(),
+            messages=sent_since(log, self._started_at),
+            console_url=f"{cfa.console_url.rstrip('/')}/",
+            shop_yaml=self._shop_yaml,
+        )
+
+    def _seconds_left(self) -> int:
+        return max(0, math.ceil(self._ends_at - time.monotonic()))
+
+    async def _open_pages(self) -> list[Incident]:
+        found = await self._engine.read_optional("/v1/incidents?state=open&severity=page", Incidents)
+        return found.incidents if found else []
+
+    async def _press(self, drill: Drill, find_user: FindUser, request: web.Request) -> web.Response:
+        check_origin(request)
+        user = await find_user(request) if _is_local_browser(request) else None
+        if user is None or user.role != "operator":
+            detail = "only an operator's browser on the demo's machine starts drills; or use: fivenines drill run"
+            raise RequestRejected(403, "not_from_here", detail)
+        try:
+            await asyncio.shield(self._start(drill))  # a closed tab must not leave a fault that the panel lacks
+        except (ControlError, NotRunning) as error:
+            raise RequestRejected(503, "drill_failed", f"the drill did not start: {error}") from error
+        return json_response({})
+
+    async def _start(self, drill: Drill) -> None:
+        async with self._starting:
+            if self._seconds_left() or await self._open_pages():
+                raise RequestRejected(409, "busy", "an outage is under way; wait until it has resolved")
+            if await self._control.faults():
+                raise RequestRejected(409, "busy", "another fault is in force; see: fivenines fault list")
+            started_at = time.time()
+            await drill.cause(DRILL_SECONDS)
+            self._latest, self._started_at, self._ends_at = drill, started_at, time.monotonic() + DRILL_SECONDS
+
+
+async def run(config: Config) -> None:
+    """Serve the demo's console. It is the ordinary one if the canaries probe a database of the user's own."""
+    registry = CollectorRegistry()
+    registry.register(PROCESS)
+    is_practice = all(endpoint.host.endswith(f".{config.cluster.domain}") for endpoint in config.canary.endpoints)
+    await app.run(config.console, None, registry, partial(DrillPanel, config) if is_practice else Extension)
+
+
+def _is_local_browser(request: web.Request) -> bool:
+    """Return whether a request comes straight from this machine and, if it writes, from the console's own page.
+
+    ``Host`` counts because another site can point its own name at this machine (DNS rebinding).
+    """
+    host = request.host.rstrip("0123456789").removesuffix(":") if ":" in request.host else request.host
+    is_direct = is_loopback(request.remote) and not any(name in request.headers for name in PROXY_HEADERS)
+    is_own_page = request.method in READ_METHODS or request.headers.get("Origin") == f"http://{request.host}"
+    return is_direct and is_own_page and is_loopback(host.strip("[]"))
+
+
+async def _style_sheet(_request: web.Request) -> web.FileResponse:
+    return web.FileResponse(HERE / "panel.css")
