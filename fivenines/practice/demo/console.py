@@ -152,7 +152,7 @@ def _is_local_browser(request: web.Request) -> bool:
     """
     host = request.host.rstrip("0123456789").removesuffix(":") if ":" in request.host else request.host
     is_direct = is_loopback(request.remote) and not any(name in request.headers for name in PROXY_HEADERS)
-    is_own_page = request.method in READ_METHODS or request.headers.get("Origin") == f"http://{request.host}"
+    is_own_page = request.method in READ_METHODS or request.headers.get("Origin", "").partition("//")[2] == request.host
     return is_direct and is_own_page and is_loopback(host.strip("[]"))
 
 
