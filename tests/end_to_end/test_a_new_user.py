@@ -52,7 +52,7 @@ def test_every_cell_of_the_matrix_has_answered(stack: Any) -> None:
 
     cells = {(c["zone"], c["endpoint"], c["operation"], c["connection"]) for c in eventually(healthy_matrix, matrix)}
     assert sum(cell[2] in FREQUENT_OPERATIONS for cell in cells) == 72
-    assert {cell[2] for cell in cells} <= {"write", "strong_read", "eventual_read", "query", "batch", "control"}
+    assert {cell[2] for cell in cells} <= {*FREQUENT_OPERATIONS, "query", "batch", "control", "check"}
 
 
 def test_a_second_stack_says_what_is_in_the_way(stack: Any, tmp_path: Path) -> None:
