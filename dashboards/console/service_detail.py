@@ -121,6 +121,8 @@ def explain_shortfall(
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
     if service.has_uptime and (service.budget_left or 0.0) > 0:
         sentences.append("That is still within the budget for a full 30 days.")
+    if service.zones:  # the canaries of a failed zone are off, so the healthy zones would be named
+        figures = None
     locations = [row for row in figures.probing if row.availability is not None] if figures else []
     if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
         sentences.append(f"In the last {span}, only {few(failing)} saw failures.")

@@ -93,14 +93,15 @@ class DrillPanel(Extension):
 
     async def panel(self, root: str, /) -> str:
         """Render the buttons, the state of the latest drill, and the messages since it started."""
-        cfa = self._config.cfa
+        cfa, incidents = self._config.cfa, await self._open_pages()
         url = destinations_by_name(cfa.destinations)[LOG_NAME].url
         log = Path(url.removeprefix("file://")) if url else cfa.data_dir / "pages.log"
         return self._templates.get_template("panel.html").render(
             root=root,
             drills=self._drills,
             latest=self._latest,
-            incidents=await self._open_pages(),
+            is_busy=self._is_busy(incidents),
+            is_flapping=any(map(_is_flapping, incidents)),
             seconds_left=self._seconds_left(),
             messages=sent_since(log, self._started_at),
             console_url=f"{cfa.console_url.rstrip('/')}/",
@@ -109,6 +110,10 @@ class DrillPanel(Extension):
 
     def _seconds_left(self) -> int:
         return max(0, math.ceil(self._ends_at - time.monotonic()))
+
+    def _is_busy(self, incidents: list[Incident]) -> bool:
+        """Return whether an outage is under way. A flapping incident stays open for too long to wait for."""
+        return self._seconds_left() > 0 or not all(_is_flapping(each) and each.works_since for each in incidents)
 
     async def _open_pages(self) -> list[Incident]:
         found = await self._engine.read_optional("/v1/incidents?state=open&severity=page", Incidents)
@@ -128,7 +133,7 @@ class DrillPanel(Extension):
 
     async def _start(self, drill: Drill) -> None:
         async with self._starting:
-            if self._seconds_left() or await self._open_pages():
+            if self._is_busy(await self._open_pages()):
                 raise RequestRejected(409, "busy", "an outage is under way; wait until it has resolved")
             if await self._control.faults():
                 raise RequestRejected(409, "busy", "another fault is in force; see: fivenines fault list")
@@ -143,6 +148,10 @@ async def run(config: Config) -> None:
     registry.register(PROCESS)
     is_practice = all(endpoint.host.endswith(f".{config.cluster.domain}") for endpoint in config.canary.endpoints)
     await app.run(config.console, None, registry, partial(DrillPanel, config) if is_practice else Extension)
+
+
+def _is_flapping(incident: Incident) -> bool:
+    return any(each.returns for each in incident.affected)
 
 
 def _is_local_browser(request: web.Request) -> bool:

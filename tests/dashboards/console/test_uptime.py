@@ -58,7 +58,7 @@ def test_a_service_whose_incident_is_held_open_is_healthy_only_while_it_succeeds
     assert (graph["uptime"][0], graph["uptime"][-1]) == (None, 1.0)
     assert sum(filter(None, graph["downtime_seconds"])) == row.downtime_seconds == pytest.approx(16, abs=2)
     silent, again = board_of(evaluator, 120).row(0), board_of(watch(probes(60, {*TWICE, *range(55, 60)}))).row(0)
-    assert [(each["state"], each["recovered_at"]) for each in (silent, again)] == [("unknown", None), ("failing", None)]
+    assert [(each.state, each.recovered_at) for each in (silent, again)] == [("unknown", None), ("failing", None)]
 
 
 @pytest.mark.slow
@@ -77,7 +77,7 @@ def test_one_location_that_cannot_reach_it_is_a_note():
     story = Story({"shop": {"every": "10s"}}, locations=("az1", "az2", "az3"))
     story.run(150, lambda probe: probe.location == "az1")
     row = board_of(story.evaluator).row(0)
-    assert (row.state, row.downtime_seconds, [each["is_note"] for each in row.incidents]) == ("ok", 0, [True])
+    assert (row.state, row.downtime_seconds, [each.is_note for each in row.incidents]) == ("ok", 0, [True])
 
 
 async def test_an_expiring_certificate_is_a_note_and_the_page_has_its_date(tmp_path):

@@ -139,3 +139,13 @@ async def test_outside_the_demo_there_is_no_button_route_or_guest(tmp_path):
         assert home.says(200, f"fivenines {VERSION}")
         assert "demo/" not in home.text
         assert f"fivenines {VERSION}" not in (await company.console("GET", "/status")).text
+
+
+@pytest.mark.slow
+async def test_a_repeated_outage_is_explained_and_does_not_lock_the_buttons(tmp_path):
+    async with demo_in(tmp_path) as (demo, _, _):
+        for _ in range(2):
+            await demo.run(15, "db")
+            await demo.run(40)
+        assert (await demo.console("GET", "/")).says(200, "counts as flapping")
+        assert (await demo.console("POST", ZONE, OWN)).status == 200
