@@ -1,4 +1,4 @@
-"""Upgrade the snapshots of versions 5 to 12, and the first layout of 13 (pure)."""
+"""Upgrade the snapshots of versions 5 to 12 (pure)."""
 
 from typing import Any
 
@@ -21,8 +21,7 @@ def upgrade(state: dict[str, Any]) -> dict[str, Any]:
     """
     state = {name: {} for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet")} | state
     state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], max(state["heard_at"].values(), default=0.0)))
-    if state["version"] <= 12:
-        state["checks"] = _upgrade_checks(state)
+    state["checks"] = _upgrade_checks(state)
     state = state if state["version"] > 5 else _upgrade_from_v5(state)
     return _group_by_detector(state if state["version"] > 6 else _upgrade_from_v6(state))
 

@@ -64,7 +64,7 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
             raise ValueError(
                 f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, OLDER_VERSIONS))}"
             )
-        if version == VERSION and "rules" in state:  # the first of version 13 were not grouped by detector
+        if version == VERSION:
             _load_for_configuration(evaluator, state)
         else:
             from cfa.engine import older_snapshots  # noqa: PLC0415
