@@ -186,6 +186,6 @@ class ServiceStates:
         return any(
             is_check(name)
             for each in self.open.get(number, ())
-            if each.fails
+            if each.fails and (each.incident.affected or each.incident.reasons)  # counters give no reasons
             for name in each.incident.blast_radius.operations
         )

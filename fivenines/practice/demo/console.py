@@ -21,7 +21,7 @@ from dashboards.console.visitors import check_origin
 from fivenines.config import Config
 from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
 from fivenines.practice.demo.sent_messages import sent_since
-from fivenines.practice.demo.shop_config import shop_yaml
+from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
 from fivenines_core.io.access import READ_METHODS
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.responses import RequestRejected, json_response
@@ -143,10 +143,11 @@ class DrillPanel(Extension):
 
 
 async def run(config: Config) -> None:
-    """Serve the demo's console. It is the ordinary one if the canaries probe a database of the user's own."""
+    """Serve the demo's console. It is the ordinary one if the canaries probe anything of the user's own."""
     registry = CollectorRegistry()
     registry.register(PROCESS)
     is_practice = all(endpoint.host.endswith(f".{config.cluster.domain}") for endpoint in config.canary.endpoints)
+    is_practice &= all(check.service == SERVICE for check in config.canary.checks)
     await app.run(config.console, None, registry, partial(DrillPanel, config) if is_practice else Extension)
 
 
