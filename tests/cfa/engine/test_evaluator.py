@@ -117,7 +117,7 @@ def test_what_is_over_begins_no_new_episode() -> None:
     """After a close the next failure begins an episode of its own: the last one of the fault that is over does not."""
     judgement, told = fed(outage(seconds=55))
     assert told[-1][2] == "closed"
-    assert judgement.episode_at is None
+    assert judgement.tables.episode_at is None
 
 
 def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
