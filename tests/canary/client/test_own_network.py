@@ -14,7 +14,6 @@ from canary.client.own_network import has_ipv6, has_network
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
-from canary.dynamodb import pooled_attempt
 from canary.kinds.http import HttpCheck
 from fivenines_core.wire.observation import Phase
 from tests.canary.running.fake_stack import free_ports, running
@@ -60,7 +59,7 @@ def test_ipv6_is_a_global_address_and_a_way_out(
 def test_no_way_to_an_address_is_the_machines_own_fault_only_without_a_network(
     monkeypatch: pytest.MonkeyPatch, there: bool, reason: str
 ) -> None:
-    monkeypatch.setattr(pooled_attempt, "has_network", lambda: there)
+    monkeypatch.setattr(attempt, "has_network", lambda: there)
     trace = Trace(phase=Phase.TCP)
     record_failure(trace, OSError(errno.ENETUNREACH, "no way"))
     assert trace.verdict is not None
@@ -92,7 +91,7 @@ async def test_a_host_that_loses_its_network_fails_nothing_and_says_why(monkeypa
             await told.until(lambda: "standard" in {one.series.endpoint for one in told.readings()}, 60.0)
             told.batches.clear()
             monkeypatch.setattr(attempt, "connect", no_way)
-            monkeypatch.setattr(pooled_attempt, "has_network", lambda: False)
+            monkeypatch.setattr(attempt, "has_network", lambda: False)
 
             def lost() -> set[str | None]:
                 told_ones = [one for batch in told.batches for one in batch.unobserved]
