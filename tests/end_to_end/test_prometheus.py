@@ -30,18 +30,17 @@ MAY_BE_ABSENT = {
     "cfa_second_route_notices_total",
     "cfa_service_budget_gone_timestamp_seconds",
     "cfa_service_full_budget_gone_timestamp_seconds",
+    "cfa_service_uptime_estimated",
     "cfa_service_pending_seconds",
     "server_request_duration_seconds_bucket",
     "store_refused_total",
 }
-OF_SERVICES = ("cfa_location_", "cfa_service_uptime_", "cfa_service_downtime_")
+"""Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 ACROSS_REGIONS = "canary-fleet: Freshness across regions"
 OF_LOCATIONS = {
     f"canary-fleet: Locations{rest}"
     for rest in (" reporting", " with a problem", " silent", ", worst first", " over time")
 }
-"""The demo has one region and no named service, so no locations. The test with a service covers their panels."""
-"""Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 
 
 async def until(url: str, read: Callable[[Reader], object], wanted: object, service: str = "store") -> None:
@@ -105,12 +104,12 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
         assert fault.returncode == 0, fault.stderr
         try:
             await until(url, lambda now: now.shown("service", "State"), [q.FAILING])
-            await until(url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS, *OF_LOCATIONS})
-            assert Reader(url, time.time()).green() == set()
+            await until(url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS})
+            of_the_shop = {"services: OK", "services: Services, worst first", "services: State over time"}
+            assert Reader(url, time.time()).green() <= of_the_shop  # it retries, and stays healthy
             await until(url, lambda now: now.shown("store", "Versions running"), [2])
             await until(url, lambda now: max(now.shown("three-vantages", "Servers"), default=1) < 1, True)
             named = set(re.findall(r"(\w+)\{region", json.dumps(BOARDS))) - MAY_BE_ABSENT - {"canary_freshness_seconds"}
-            named = {name for name in named if not name.startswith(OF_SERVICES)}
             await until(url, lambda now: named - set(now.get("label/__name__/values")), set())
         finally:
             stack.command("fault", "clear")
