@@ -237,7 +237,8 @@ async def run(config: TrafficConfig, console_url: str | None = None) -> None:
         admin = _TrafficAdminApi(
             AccessPolicy(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader
         )
-        shop = Shop(applications[config.tables.index(TABLE)].call) if console_url else None
+        # Its logins come from canaries, so they must not count as customer traffic.
+        shop = Shop(SampleApplication(TABLE, config, session, None, seed=0).call) if console_url else None
         try:
             async with (
                 listening(admin.application(shop), config.admin_host, config.admin_port),
