@@ -64,7 +64,8 @@ def _print_welcome(stack: Stack) -> None:
     consoles = [f"{name} {url}" for name, url in stack.config.console.regions.items()]
     drill = "region-power-off" if len(consoles) > 1 else "zone-power-off"
     typer.echo(f"\n  Console   {' · '.join(consoles) or stack.state()['console']}")
-    typer.echo(f"  Next      fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
+    typer.echo("  Next      cause an outage with a button in the console, or:")
+    typer.echo(f"            fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
     typer.echo("  Look      fivenines status · fivenines incidents · fivenines endpoints")
     typer.echo(f"  Logs      {stack.config.state_dir / 'logs'}")
     typer.echo("  Stop      Ctrl-C\n")

@@ -28,7 +28,7 @@ from fivenines.practice.drills.sampling import FigureSampler
 from fivenines.practice.drills.scenario import Scenario, ScheduledFault
 from fivenines.practice.drills.store_client import DrillStoreClient, create_session
 from fivenines.practice.drills.verdict import DrillObservations, Verdict, evaluate_drill, match_incidents
-from fivenines.practice.drills.watch import AlarmWatcher, Progress, wait_until_steady
+from fivenines.practice.drills.watch import AlarmWatcher, Progress, holds_up_drills, wait_until_steady
 
 SETTLE_SECONDS = 20.0
 """A drill that expects no page keeps watching for this long after the last fault is removed."""
@@ -239,7 +239,7 @@ def is_settled(
     """Return whether the drill can stop: the faults are over, and the expected incidents have opened and closed."""
     if over_at is None:
         return False
-    opened = [incident for incident in watcher.incidents if incident["state"] == "open"]
+    opened = [incident for incident in watcher.incidents if incident["state"] == "open" and holds_up_drills(incident)]
     expected = scenario.expect.expected
     if not expected:
         # A scenario with ``lasts`` sets its own observation time.

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from fivenines.clients.alarm_engine import EngineUnreachable
+from fivenines.practice.demo.shop_config import SERVICE
 from fivenines.practice.drills.environment import AlarmEngineApi, ZoneAdminApi
 from fivenines.practice.drills.replication_health import find_incomplete_groups
 
@@ -73,6 +74,11 @@ class AlarmWatcher:
         return alarm_engine.status(), incidents, alarm_engine.pages(self._since), alarm_engine.mitigations()
 
 
+def holds_up_drills(incident: dict[str, Any]) -> bool:
+    """Return whether drills wait for an incident to close. The shop's stays open for minutes after a second outage."""
+    return incident.get("scope") != {"service": SERVICE}
+
+
 def count_failed_probes(status: dict[str, Any]) -> int:
     """Return the region's failed probes in the longest window (30 days) of a ``GET /v1/status`` response."""
     rows = [row for row in status["availability"] if set(row["scope"]) == {"region"}]
@@ -85,7 +91,7 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
     Raise :class:`DrillFailed` on timeout. The stack is healthy when all of these hold:
 
     * Every probe that the canaries are configured to send has had a response, and results keep arriving.
-    * No incident is open, and no new probe has failed.
+    * No incident but the sample shop's is open, and no new probe has failed.
     * Every server is up, and no canary host is untrusted.
     * Every partition of the store has all its replicas and one leader.
     """
@@ -123,7 +129,11 @@ def _find_problem(alarm_engine: AlarmEngineApi) -> tuple[str | None, int]:
         return "no canary is heard", bad
     silent = [target["target"] for target in status["targets"] if not target["up"]]
     recused = [entry["host"] for entry in status["recused"]]
-    for label, names in (("open", [i["title"] for i in opened]), ("silent", silent), ("recused", recused)):
+    for label, names in (
+        ("open", [i["title"] for i in opened if holds_up_drills(i)]),
+        ("silent", silent),
+        ("recused", recused),
+    ):
         if names:
             return f"{label}: {', '.join(names)}", bad
     return None, bad
