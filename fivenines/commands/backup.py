@@ -10,9 +10,10 @@ from typing import Annotated, Any
 
 import typer
 
+from collector.gateway.folder import GatewayFolder
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import Layout, find_config_files, find_layout
-from fivenines.backup.manifest import STATE, BackupError, InvalidArchive
+from fivenines.backup.manifest import GATEWAY, STATE, BackupError, InvalidArchive
 from fivenines.backup.restore import restore_state, stopped
 from fivenines.backup.restore_config import plan_config, write_files
 from fivenines.backup.scratch import format_size, scratch_folder
@@ -25,8 +26,9 @@ from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.backup import BackupConfig, checked_location
 from fivenines.config.origin import Purpose
 from fivenines.embedded.config_files import destination_problems
-from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_variables
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_settings, saved_variables
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
+from fivenines_core.model.listening import ListenAddress
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line
 
@@ -110,7 +112,8 @@ def restore(
             "All sessions and links have ended. Send new links with: fivenines users add NAME",
             "Remove anyone who has left with: fivenines users remove NAME",
         ]
-    options = "".join(f" {name} {value}" for name, value in (("--config", config), ("--state-dir", state_dir)) if value)
+    given = {"--config": config, "--state-dir": state_dir, "--listen": _former_listen_option(layout)}
+    options = "".join(f" {name} {value}" for name, value in given.items() if value)
     lines += [f"Make sure that the original is stopped, then run: fivenines up{options}"] if layout.run_by_up else []
     result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": set_aside, "notes": notes}
     result["users"] = [{"name": user, "role": role} for user, role in roles.items()]
@@ -142,6 +145,12 @@ def _restore(
         raise
     write_files(plan.differing)
     return layout, set_aside, [*plan.notes, *_missing_here(config)], roles
+
+
+def _former_listen_option(layout: Layout) -> ListenAddress | None:
+    """Return the address at which locations joined, unless the configuration names it."""
+    is_configured = saved_settings(layout.state_dir).get("gateway", {}).get("listen")
+    return None if is_configured else GatewayFolder(layout.folders[GATEWAY]).last_address()
 
 
 def _missing_here(config: Config) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 import json
 import time
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -30,7 +31,7 @@ def _asked(folder: Path, written: dict[str, Any], path: str) -> Any:
 def _counted(folder: Path, written: dict[str, Any], total: int) -> dict[str, dict[str, int]]:
     """The ledger's sums by part; nothing until there are so many requests."""
     rows = _asked(folder, written, f"/v1/intervals?start={time.time() - 3600}&end={time.time() + 600}&by=table")
-    found: dict[str, dict[str, int]] = {}
+    found: dict[str, Counter[str]] = {}  # a run may span two intervals
     for row in rows:
-        found.setdefault(row["series"]["table"], {}).update({key: n for key, n in row["counts"].items() if n})
+        found.setdefault(row["series"]["table"], Counter()).update({key: n for key, n in row["counts"].items() if n})
     return found if sum(n for counts in found.values() for n in counts.values()) >= total else {}
