@@ -1,6 +1,7 @@
 """The bundled store beside dynalite and moto, under one load generator in the same run.
 
-A rate per core is the requests answered for each CPU second of all processes of a store. docs/reference/performance.md describes the loads.
+A rate per core is the requests answered for each CPU second of all processes of a store.
+One generator sends signed requests to the stores in turn. dynalite neither replicates nor checks signatures.
 """
 
 import asyncio

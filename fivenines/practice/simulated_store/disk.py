@@ -18,7 +18,7 @@ from fivenines.practice.simulated_store.memory_files import MemoryDirectory, Mem
 T = TypeVar("T")
 
 FSYNC_SECONDS = 0.0015
-"""The mean of the exponentially distributed fsync time, close to that in docs/reference/performance.md."""
+"""The mean of the exponentially distributed fsync time."""
 SLOWEST_FSYNC_SECONDS = 0.05
 
 
