@@ -215,7 +215,7 @@ async def test_a_confirmed_ping_survives_kill_9_and_nobody_is_paged_twice(site):
         site.copy_as_killed("after success")
         await site.ping("/fail")
         site.copy_as_killed("after failure")
-    site.now += HOUR
+    site.now += HOUR / 2  # before a reminder is due
     async with site.engine("after success"):
         assert (site.job().state, site.job().last_ping_at) == ("healthy", START)
     async with site.engine("after failure"):
