@@ -36,7 +36,7 @@ from fivenines_core.wire.confirmation import ConfirmationRequest
 
 
 class ProbingHost(Protocol):
-    """What the probes of tables use of a canary host. ``on_table_failure`` is set while they run."""
+    """The part of a canary host that table probes use. ``on_table_failure`` is set while they run."""
 
     host: Host
     network: Network

@@ -195,7 +195,12 @@ class Planner:
         is_too_soon = is_reported and now - record.sent_at < UPDATE_SECONDS
         was_named = not is_reported and self._was_named(record.last, alert)
         carrier = None
-        if page and not is_reported and (was_named or page[1].is_audible) and self._is_heard(envelope, alert, page[1]):
+        if (
+            page
+            and not is_reported
+            and (was_named or page[1].is_audible)
+            and self._may_update(envelope, alert, page[1])
+        ):
             # Only the alert's own time follows a clock that is set back.
             carrier = page[0] if tracked.may_ride(alert, min(page[0].page_sent_at, page[1].changed_at)) else None
         causes = set() if is_reported else {cause.service for cause in alert.causes}
@@ -212,7 +217,7 @@ class Planner:
             is_after_hours=tracked.incident.severity == "ticket" and self._is_after_hours(envelope, service),
         )
 
-    def _is_heard(self, envelope: Envelope, alert: AlertStatus, carrier: AlertStatus) -> bool:
+    def _may_update(self, envelope: Envelope, alert: AlertStatus, carrier: AlertStatus) -> bool:
         """Return whether an update will do for an alert. Whoever has acknowledged a page answers only for what they knew.
 
         A pager does not report acknowledgements, so one is assumed if an alert is routed there long after it fired.

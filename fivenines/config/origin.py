@@ -10,7 +10,7 @@ from fivenines_core.model.masking import Secret
 
 @dataclass(frozen=True)
 class Purpose:
-    """What a process loads the file for, which decides which of its ``${VARIABLES}`` must be set.
+    """The purpose for which a process loads the file. It decides which of its ``${VARIABLES}`` must be set.
 
     Machines share one file, but not their secrets. ``fivenines canary run --zone az1`` loads it with
     ``Purpose(needs=("canary",), zone="az1")``: an unset password of one of that zone's checks is an error, but the

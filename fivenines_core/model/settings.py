@@ -107,7 +107,7 @@ class NeededBy(Mark):
 
 
 class Reload(Mark):
-    """What a reload does if the setting has changed."""
+    """The effect of a reload on a changed setting."""
 
     REFUSED = auto()
     """Stored data depends on it, or restarting its component would be an outage."""

@@ -1,1 +1,1 @@
-"""What servers say about themselves, and what that makes of a failure that canaries saw."""
+"""Judge the servers' own reports, and compare them with the failures that canaries saw."""
