@@ -268,9 +268,10 @@ class IncidentGroups:
             group.ended = [*(old for old in group.ended if old.service != alert.service), alert]
             status = self._triage.alert(group.incident.id, alert.service)
             was_announced = status and (status.has_paged or (status.returns and status.is_audible))
-            if alert.kind == "outage" and alert.has_fired and alert.end_reason == RECOVERED and was_announced:
+            was_due = alert.kind == "outage" and alert.has_fired
+            if was_due and alert.end_reason == RECOVERED and was_announced:
                 self.state.resolved[alert.service] = (group.incident.id, at)
-            elif alert.has_fired:  # a blip that another's page has named leaves the flapping rule in force
+            elif was_due:  # a ticket, or a blip that another's page has named, leaves the flapping rule in force
                 self.state.resolved.pop(alert.service, None)
             return []
         if alert.kind != "outage" or (alert.end_reason not in (BLIP, LEARNED_LATE) and not alert.has_fired):

@@ -152,13 +152,14 @@ class ServiceMonitor:
         if (target := self.results.get(key)) is None:
             return
         self.votes.forget_old_locations(key, target, now)
-        is_removed = self.votes.is_removed(key[0], target.last_at, now)
-        if is_removed or self.results.is_retired(key, now):
+        removed_at = self.votes.removed_since(key[0], target.last_at, now)
+        if removed_at or self.results.is_retired(key, now):
             self.votes.drop(key)
             for alert in [alert for alert in self.alerts if key in alert.targets]:
                 alert.targets.remove(key)
                 if not alert.targets:
-                    self.close(alert, NO_LONGER_WATCHED if is_removed else RECOVERED, now)
+                    ended_at = max(removed_at, alert.counts.last_failure_at) if removed_at else now
+                    self.close(alert, NO_LONGER_WATCHED if removed_at else RECOVERED, ended_at)
 
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""

@@ -186,14 +186,15 @@ class ServiceVotes:
             ]:
                 del target.votes[name]
 
-    def is_removed(self, check: str, last_at: float, now: float) -> bool:
-        """Return whether a check was removed or moved to another service, and its results have stopped."""
+    def removed_since(self, check: str, last_at: float, now: float) -> float | None:
+        """Return when the results of a check stopped, if it was removed or moved to another service."""
         environment, name = self.environment, self.service.name
         removed_at = environment.removed.get(f"endpoint={check}")
         if removed_at is not None and last_at < removed_at + IN_FLIGHT_SECONDS <= now:
-            return True
+            return removed_at + IN_FLIGHT_SECONDS
         is_elsewhere = removed_at is not None or environment.owners.get(check, name) != name
-        return is_elsewhere and now - last_at > self.results.timing(check).unknown_seconds
+        overdue_at = last_at + self.results.timing(check).unknown_seconds
+        return overdue_at if is_elsewhere and now > overdue_at else None
 
     def drop(self, key: TargetKey) -> None:
         """Forget a target."""

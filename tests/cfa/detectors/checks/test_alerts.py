@@ -120,6 +120,27 @@ def test_a_removed_service_is_closed_as_removed_and_is_not_healthy():
     assert status is None or status.state == "unknown"
 
 
+def test_the_outage_of_a_removed_service_ends_at_its_removal_although_the_centre_was_paused():
+    story = paged()
+    story.restart({"blog": {}}, cfa={"removed": {"service=shop": START + 15, "endpoint=shop": START + 15}})
+    story.second += 70
+    story.run(6)
+    (incident,) = {each.incident.id: each.incident for each in story.sent if "shop" in each.incident.services}.values()
+    assert [part.until - START for part in incident.affected] == [18]
+
+
+def test_a_locations_ticket_between_two_outages_leaves_the_second_a_return():
+    story = Story({"shop": {}}, locations=THREE)
+    story.run(20, lambda _: True)
+    story.run(30)
+    story.run(40, lambda probe: probe.location == "az1")
+    story.run(120)
+    assert story.kinds() == ["trigger", "resolve", "ticket", "ticket"]
+    assert story.sent[-1].incident.closed_reason == "recovered"
+    story.run(40, lambda _: True)
+    assert story.kinds()[4:] == ["update"]
+
+
 def test_one_location_of_three_is_a_ticket_and_does_not_hasten_a_page():
     story = Story({"shop": {}, "api": {}}, locations=THREE)
     story.run(5)
