@@ -66,6 +66,10 @@ class _Silence:
             and self.cut_until >= self.until - RECONNECT_SECONDS
         )
 
+    def away_from_edges(self, at: float) -> float:
+        """Return the nearest time at which all hosts were silent, if it was the collector that was away."""
+        return max(self.since + SILENCE_SECONDS, min(at, self.until - RECONNECT_SECONDS))
+
 
 @dataclass(slots=True)
 class _Contact:
@@ -211,10 +215,12 @@ class UplinkFilter:
         host, at, check = self._hosts[name], failure.at, failure.endpoint
         if self.centre.latest and self.centre.latest.covers(name, at):  # a timeout that ended after the proof
             return True
-        if not any(silence.was_cut_off(at) for silence in host.contact.silences):
+        silence = next((each for each in host.contact.silences if each.was_cut_off(at)), None)
+        if silence is None:
             return False
         others = [other for other in self._hosts.values() if other is not host]
-        reporting = [other for other in others if other.contact.was_reporting(at, now)]
+        moments = at, silence.away_from_edges(at)
+        reporting = [other for other in others if all(other.contact.was_reporting(each, now) for each in moments)]
         if not reporting or _saw_failure(others, check, at):
             return False
         # If no reporting host has a result of this check, any other check of the host can show that it was cut off.

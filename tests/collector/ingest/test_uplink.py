@@ -114,6 +114,14 @@ def test_a_short_outage_that_one_location_saw_while_the_collector_was_away_count
     assert tally(arrivals(failing(ZONES), offline=ZONES, every=60)) == (2, 0)
 
 
+@pytest.mark.parametrize("second", [69, 85], ids=["before the others fall silent", "after the others are back"])
+def test_a_timeout_at_the_edge_of_the_collectors_absence_counts(second: int) -> None:
+    healthy = arrivals(failing(()), offline=ZONES, every=100, seconds=87)
+    batches = [batch for batch in healthy if batch.zone != "az3" or batch.sent_at < START + CUT.start]
+    timeout = reading("az3", "shop", second, Outcome.TIMEOUT)
+    assert tally(iter([*batches, make_batch(91, START + 87, host="az3-canary-1", readings=(timeout,))])) == (1, 0)
+
+
 def test_a_real_outage_during_a_lost_uplink_counts_for_its_service_only() -> None:
     def probe(zone: str, check: str, second: int) -> Outcome:
         return (failing(ZONES) if check == "shop" else failing())(zone, check, second)
