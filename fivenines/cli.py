@@ -1,4 +1,4 @@
-"""Build the ``fivenines`` command line from :mod:`fivenines.commands.command_table` (shell).
+"""Build the ``fivenines`` command line from :mod:`fivenines.commands.shared.command_table` (shell).
 
 Exit status: 0 for success, 1 if the command found a problem (such as an open incident), 2 for a usage error or an
 unreachable component.
@@ -8,8 +8,14 @@ from typing import Annotated, Any, cast
 
 import typer
 
-from fivenines.commands.command_table import COMMANDS, JOINED_COMMANDS, SECTIONS, LazyCommands, is_for_joined_canary
-from fivenines.commands.repeated_options import NoRepeatedOptionsGroup
+from fivenines.commands.shared.command_table import (
+    COMMANDS,
+    JOINED_COMMANDS,
+    SECTIONS,
+    LazyCommands,
+    is_for_joined_canary,
+)
+from fivenines.commands.shared.repeated_options import NoRepeatedOptionsGroup
 from fivenines_core.model.release import __version__
 
 

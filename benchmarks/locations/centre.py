@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 
 from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS
 from benchmarks.target_files import free_port
-from fivenines.commands import locations
+from fivenines.commands.setup import locations
 from fivenines_core.model.join_token import JoinToken
 from tests.check_simulation.scenario import service_name
 from tests.processes import running

@@ -19,7 +19,7 @@ OPTIONAL = {
 PROGRAM = """
 import asyncio, json, sys
 from pathlib import Path
-from fivenines.commands import up
+from fivenines.commands.running import up
 
 async def main():
     async with up.run_monitoring(up.make_reloader(None, None)):

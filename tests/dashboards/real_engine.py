@@ -24,8 +24,8 @@ from cfa.state.database import Commit, StateStore
 from dashboards.config import ConsoleConfig
 from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
-from fivenines.commands.status import render_screen
-from fivenines.commands.views import incident_table, incident_text
+from fivenines.commands.display.views import incident_table, incident_text
+from fivenines.commands.on_call.status import render_screen
 from fivenines_core.wire.api_incidents import Incident as IncidentView
 from fivenines_core.wire.api_reading import read
 from tests.cfa.incidents.empty_feed import Quiet

@@ -21,14 +21,14 @@ def imported_by(*modules):
 
 
 def test_status_imports_neither_the_configuration_nor_a_server() -> None:
-    assert not imported_by("fivenines.commands.status") & {"pydantic", "yaml", "aiohttp", "numpy", "asyncio"}
+    assert not imported_by("fivenines.commands.on_call.status") & {"pydantic", "yaml", "aiohttp", "numpy", "asyncio"}
 
 
 @pytest.mark.slow
 def test_up_imports_nothing_for_the_demo_the_history_or_pages_that_nobody_has_opened() -> None:
     unwanted = {"cryptography", "pyarrow", "jinja2", "rich", "botocore", "fivenines.practice", "cluster.storage"}
     unwanted |= {"fivenines.backup", "fivenines.embedded.gateway", "fivenines.embedded.auto_reload"}
-    assert not imported_by("fivenines.commands.up", *PROGRAMS) & unwanted
+    assert not imported_by("fivenines.commands.running.up", *PROGRAMS) & unwanted
 
 
 @pytest.mark.parametrize("line", ["", "state_dir: data  # kept here", "state_dir: 'my data'"])

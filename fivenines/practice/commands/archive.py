@@ -22,8 +22,8 @@ from cluster.archive.opening import open_address, open_configured
 from cluster.archive.restore import NotArchived, Restored, read_table
 from cluster.archive.store import ArchiveUnavailable, ObjectStore
 from cluster.storage.worker import ThreadWorker
-from fivenines.commands.name_checks import suggest_names
-from fivenines.commands.options import (
+from fivenines.commands.shared.name_checks import suggest_names
+from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
     JsonOption,
@@ -32,7 +32,7 @@ from fivenines.commands.options import (
     load_effective_config,
     print_json,
 )
-from fivenines.commands.progress import spinner
+from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config
 from fivenines.embedded import secrets
 from fivenines.practice.commands.restore_writer import RestoreFailed, parse_restore_time, write_table

@@ -6,8 +6,8 @@ import textwrap
 import typer
 
 from cluster.config.loopback import load_topology
-from fivenines.commands.foreground import make_reloader, print_progress, run_in_foreground
-from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
+from fivenines.commands.running.foreground import make_reloader, print_progress, run_in_foreground
+from fivenines.commands.shared.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
 from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader

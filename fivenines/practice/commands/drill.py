@@ -15,8 +15,8 @@ from typing import Annotated
 import typer
 
 from fivenines.clients.running import find_running
-from fivenines.commands.fire_drill import page
-from fivenines.commands.options import (
+from fivenines.commands.on_call.fire_drill import page
+from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
     JsonOption,

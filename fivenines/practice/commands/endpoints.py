@@ -5,7 +5,14 @@ from typing import Annotated, Any
 import typer
 
 from cluster.config.loopback import load_topology
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_region_configs, print_json
+from fivenines.commands.shared.options import (
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_region_configs,
+    print_json,
+)
 from fivenines.config import Config
 from fivenines.config.regions import is_witness
 from fivenines.embedded import secrets

@@ -8,8 +8,8 @@ import typer
 from pydantic import ValidationError
 
 from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, places_of
-from fivenines.commands.options import ConfigOption, JsonOption, fail, load_instance_config, print_json
-from fivenines.commands.progress import spinner
+from fivenines.commands.shared.options import ConfigOption, JsonOption, fail, load_instance_config, print_json
+from fivenines.commands.shared.progress import spinner
 from fivenines.config.durations import parse_duration
 from fivenines.practice.demo.control import ControlError, NotRunning, describe_error
 from fivenines.practice.demo.region_faults import RegionFaults

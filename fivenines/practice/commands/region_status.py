@@ -8,7 +8,7 @@ from rich.text import Text
 
 from cluster.config.loopback import load_topology
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.overview import render_overview
+from fivenines.commands.display.overview import render_overview
 from fivenines.config import Config
 from fivenines.config.regions import is_witness
 from fivenines.practice.demo.zone_states import ZoneAdminClient, admin_headers

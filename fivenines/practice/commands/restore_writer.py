@@ -21,7 +21,7 @@ from cluster.contract.store import Index, Item, Table
 from cluster.model import index_definitions, key_schemas
 from cluster.model.attributes import index_key_problem, key_attributes
 from cluster.model.capacity import write_units
-from fivenines.commands.times import parse_time
+from fivenines.commands.shared.times import parse_time
 from fivenines_core.io.http_client import http_session
 
 BATCH_ITEMS = 25

@@ -10,9 +10,16 @@ from rich.text import Text
 
 from dashboards.console.wording import duration
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.name_checks import suggest_names, table_names
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
-from fivenines.commands.views import format_percent
+from fivenines.commands.display.views import format_percent
+from fivenines.commands.shared.name_checks import suggest_names, table_names
+from fivenines.commands.shared.options import (
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
 from fivenines.config.durations import parse_duration
 
 WINDOWS = ("5m", "1h", "1d", "30d")

@@ -23,7 +23,7 @@ from cfa.reports.sheets import write_csv
 from dashboards.config import ConsoleConfig
 from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
-from fivenines.commands.status import render_screen
+from fivenines.commands.on_call.status import render_screen
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, OperationClass, Outcome

@@ -5,7 +5,7 @@ import pytest
 from rich.console import Console
 
 from dashboards.console.overview import condition
-from fivenines.commands.overview import render_service_detail
+from fivenines.commands.display.overview import render_service_detail
 from fivenines_core.wire.api_services import Service
 from tests.cfa.services.board_support import count, rows
 from tests.cfa.services.check_runs import run, service

@@ -19,8 +19,8 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from collector.verify import verify
-from fivenines.commands.ledger import ledger as commands
-from fivenines.commands.ledger_offline import repair_offline
+from fivenines.commands.reporting.ledger import ledger as commands
+from fivenines.commands.shared.ledger_offline import repair_offline
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading

@@ -8,7 +8,7 @@ from aiohttp import web
 
 from collector.config.scrape import CountedRequests
 from collector.scrape.latency import to_ledger_buckets, unit_ms
-from fivenines.commands.check_counters import check_counters
+from fivenines.commands.checking.check_counters import check_counters
 from fivenines.config.counters import Counters
 from fivenines_core.wire.latency_limit import buckets_within
 from tests.collector.api.tls_support import Authority

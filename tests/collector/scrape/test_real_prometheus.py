@@ -13,7 +13,7 @@ from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape import prometheus_server
 from collector.scrape.parts import ServiceComponents
-from fivenines.commands.check_counters import check_counters
+from fivenines.commands.checking.check_counters import check_counters
 from tests.collector.receivers import real
 from tests.collector.stored_samples import StoredSeries, scrape_at, store
 

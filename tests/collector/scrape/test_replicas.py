@@ -12,7 +12,7 @@ from collector.config.scrape import ServiceCounters
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.replicas import BURST_PAGES, INDISTINCT, STEADY_PAGES
 from collector.scrape.service_server import ServiceServer
-from fivenines.commands.check_counters import check_counters
+from fivenines.commands.checking.check_counters import check_counters
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
 from tests.collector.samples import running

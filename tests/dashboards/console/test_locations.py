@@ -5,8 +5,8 @@ import io
 import msgspec
 from rich.console import Console
 
-from fivenines.commands.overview import render_overview
-from fivenines.commands.views import render_matrix
+from fivenines.commands.display.overview import render_overview
+from fivenines.commands.display.views import render_matrix
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_status import Cell
 from fivenines_core.wire.by_location import ByLocation

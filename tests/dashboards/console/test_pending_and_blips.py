@@ -9,7 +9,7 @@ from msgspec import convert
 from rich.console import Console, RenderableType
 
 from dashboards.console import overview
-from fivenines.commands.overview import render_service_detail
+from fivenines.commands.display.overview import render_service_detail
 from fivenines_core.wire.api_services import Service
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import row

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboards.console import banner, budget, evidence, matrix
-from fivenines.commands.views import describe_slow_detection
+from fivenines.commands.display.views import describe_slow_detection
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_status import Cell, Status, Window

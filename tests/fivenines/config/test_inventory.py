@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from fivenines.commands.backtest_policy import apply_policy
+from fivenines.commands.reporting.backtest_policy import apply_policy
 from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader

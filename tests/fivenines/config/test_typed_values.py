@@ -10,7 +10,7 @@ import typer
 
 from canary.patterns.match import search_here
 from canary.protocols.dns_records import DnsExpectations
-from fivenines.commands.times import parse_planned_time
+from fivenines.commands.shared.times import parse_planned_time
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.typed_url import candidate_urls
 

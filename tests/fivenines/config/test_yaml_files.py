@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from cfa.config import CfaConfig, burn_rates, openslo
-from fivenines.commands.backtest_policy import apply_policy
+from fivenines.commands.reporting.backtest_policy import apply_policy
 from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.practice.drills import scenario
 from fivenines.practice.drills.power_off import RandomPowerOffs

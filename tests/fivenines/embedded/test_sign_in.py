@@ -25,7 +25,7 @@ def test_up_fills_in_every_token(tmp_path, own, name) -> None:
 )
 def test_separate_components_name_what_is_missing(tmp_path, monkeypatch, command, key) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("fivenines.commands.components.serve", lambda *_: pytest.fail("started"))
+    monkeypatch.setattr("fivenines.commands.running.components.serve", lambda *_: pytest.fail("started"))
     (tmp_path / "fivenines.yaml").write_text(PRIVATE + "cfa: {collector: 'http://127.0.0.1:1'}")
     assert key in CliRunner().invoke(app, command.split()).output
 

@@ -8,7 +8,7 @@ import aiohttp
 import pytest
 from aiohttp import web
 
-from fivenines.commands.probe_once import run_checks
+from fivenines.commands.checking.probe_once import run_checks
 from fivenines.config import load
 from tests.canary.world import HOST, certificate, dns_server
 from tests.dashboards.peers import program

@@ -12,7 +12,7 @@ import threading
 import pytest
 from rich.console import Console
 
-from fivenines.commands.live_status import live_area
+from fivenines.commands.running.live_status import live_area
 from fivenines_core.io.optional_output import BACKLOG_BYTES, BackgroundWriter, DescriptorWriter, text_stream
 
 PATIENCE_SECONDS = 60

@@ -25,7 +25,7 @@ from cfa.state.database import StateStore
 from dashboards.console import app as console_app
 from dashboards.console import pings as console_pings
 from dashboards.console.engine_client import AlarmEngineClient, Unavailable
-from fivenines.commands.overview import render_overview, render_service_detail
+from fivenines.commands.display.overview import render_overview, render_service_detail
 from fivenines.config import parse
 from fivenines_core.io.listener import listening
 from tests.cfa.detectors.jobs.story import DAY, FIRST, HOUR, SECOND, TOKEN

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from fivenines.commands.check_jobs import check_jobs, welcome_lines
-from fivenines.commands.preflight import PreflightResults
+from fivenines.commands.checking.check_jobs import check_jobs, welcome_lines
+from fivenines.commands.checking.preflight import PreflightResults
 from fivenines.config import ConfigError, parse
 from tests.cfa.detectors.jobs.story import TOKEN
 

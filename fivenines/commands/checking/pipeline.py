@@ -1,0 +1,151 @@
+"""The command ``fivenines test``: run the checks once, for a deployment pipeline (shell)."""
+
+import asyncio
+from collections import Counter
+from collections.abc import Collection, Iterator
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from canary.config import EndpointConfig
+from canary.kinds.kind import Kind
+from canary.kinds.registry import CanarySection
+from fivenines.commands.checking.check_results import FAILS, OK, SETUP, WARNING, CheckResult
+from fivenines.commands.checking.check_table import check_tables
+from fivenines.commands.checking.junit import SKIPPED, Case, junit_xml
+from fivenines.commands.checking.preflight import PreflightResults
+from fivenines.commands.checking.probe_once import run_configured_checks
+from fivenines.commands.shared.options import ConfigOption, load_config_or_exit, print_warnings
+from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, align_columns, fail, print_json
+from fivenines.commands.shared.progress import spinner
+from fivenines.commands.shared.times import parse_duration_option
+from fivenines.config import Config
+from fivenines.config.check_locations import check_locations, endpoint_locations
+from fivenines.config.origin import NO_COMPONENT, Purpose
+from fivenines_core.model.plain_text import shorten
+
+RETRY_SECONDS, WRITING_RETRY_SECONDS, PROGRESS_SECONDS = 2.0, 20.0, 10.0
+_UNFINISHED = Case("fivenines", "fivenines test", SETUP, "The command did not finish. Its output says why.")
+
+
+def run_tests(
+    services: Annotated[list[str] | None, typer.Argument(metavar="[SERVICE]...", help="Default: all.")] = None,
+    config: ConfigOption = None,
+    wait: Annotated[
+        str | None, typer.Option("--wait", metavar="DURATION", help="Repeat failing checks for up to this long.")
+    ] = None,
+    junit: Annotated[Path | None, typer.Option("--junit", metavar="FILE", help="Also write JUnit XML.")] = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Run the checks once, without recording or notifying.
+
+    Exit status 0 if all pass, 1 if one fails, and 2 for a wrong setup, an unknown service or nothing to test.
+
+    Example: fivenines test shop --wait 2m --junit checks.xml
+    """
+    _write_junit(junit, [_UNFINISHED])  # an earlier run's report must not pass for this one's
+    wait_seconds = 0.0 if wait is None else parse_duration_option("--wait", wait)
+    loaded, chosen, skipped = _load(config, services or ())
+    print_warnings(loaded.origin.file_warnings)
+    results = asyncio.run(run_until_passing(loaded, chosen, wait_seconds))
+    cases = [*_cases(results, chosen), *skipped]
+    count = Counter(case.label for case in cases)
+    status = USAGE if count[SETUP] else FINDING if count[FAILS] else 0
+    if as_json:
+        tested = {key: value for key, value in results.as_json().items() if key in ("checks", "endpoints")}
+        left_out = [{"name": case.name, "detail": case.message} for case in skipped]
+        print_json({"ok": status == 0, **tested, "skipped": left_out})
+    else:
+        rows = [*results.rows(), *((SKIPPED, case.name, "", case.message) for case in skipped)]
+        typer.echo("\n".join(align_columns(rows)))
+        typer.echo(f"{count[OK] + count[WARNING]} passed, {count[FAILS]} failed, {count[SETUP] + len(skipped)} not run")
+    _write_junit(junit, cases)
+    raise typer.Exit(status)
+
+
+def _service_of(target: Kind | EndpointConfig) -> str:
+    return target.service or target.name
+
+
+def _targets(canary: CanarySection) -> list[Kind | EndpointConfig]:
+    return [*canary.checks, *canary.endpoints]
+
+
+def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySection, list[Case]]:
+    """Return the configuration, the part to test and what is skipped. Only that part's variables must be set."""
+    outline = load_config_or_exit(path, purpose=NO_COMPONENT)
+    owners, tree = list(map(_service_of, _targets(outline.canary))), outline.origin.tree
+    known = dict.fromkeys((*outline.cfa.inventory.services, *owners))
+    if not known:
+        fail("fivenines test: there are no services to test; add some to fivenines.yaml, or name a file with --config")
+    for name in named:
+        if name not in known:
+            choices = ", ".join(get_close_matches(name, known) or known)
+            fail(f"fivenines test: there is no service {name!r}; choose from: {shorten(choices, 200)}")
+    wanted = dict.fromkeys(named) or known
+    places = zip(owners, (*check_locations(tree), *endpoint_locations(tree)), strict=False)
+    unused = {place for name, place in (*places, *((name, ("services", name)) for name in known)) if name not in wanted}
+    config = load_config_or_exit(path, purpose=Purpose(("canary",), unused=unused))
+    checks = tuple(check for check in config.canary.checks if _service_of(check) in wanted)
+    endpoints = tuple(endpoint for endpoint in config.canary.endpoints if _service_of(endpoint) in wanted)
+    everywhere = config.canary.model_copy(update={"checks": checks, "endpoints": endpoints}) if named else config.canary
+    here = everywhere.share_of(*config.own_zones)
+    skipped = [Case(name, name, SKIPPED, "has no check; give it a url") for name in wanted if name not in owners] + [
+        Case(_service_of(target), target.name, SKIPPED, f"runs elsewhere; add {config.own_zones[0]} to its `from`")
+        for target in _targets(everywhere)
+        if not any(map(target.runs_at, config.own_zones))
+    ]
+    tested = set(map(_service_of, _targets(here)))
+    if not (tested and tested.issuperset(named)):
+        reasons = (f"\n  {case.name} {case.message}" for case in skipped if case.service not in tested)
+        fail(f"fivenines test: a service has nothing to test here:{''.join(reasons)}")
+    return config, here, skipped
+
+
+async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds: float) -> PreflightResults:
+    """Return the latest results once each check has passed, one cannot run, or ``wait_seconds`` are over."""
+    now = asyncio.get_running_loop().time
+    deadline, write_at, report_at = now() + wait_seconds, now(), now()
+    latest: dict[str, list[CheckResult]] = {}
+    failing = list(chosen.checks)
+    while True:
+        is_last = now() >= deadline
+        may_write = is_last or now() >= write_at
+        due = [check for check in failing if may_write or not check.may_write]
+        with spinner("running the checks"):
+            probed, tables = await asyncio.gather(run_configured_checks(config, due), check_tables(chosen))
+        if may_write:
+            write_at = now() + WRITING_RETRY_SECONDS
+        latest |= {check.name: [] for check in due}
+        for result in probed:
+            latest[result.check.name].append(result)
+        failing = [check for check in failing if any(result.label == FAILS for result in latest[check.name])]
+        awaited = [*(check.name for check in failing), *(table.endpoint for table in tables if table.error)]
+        left = deadline - now()
+        if not awaited or (may_write and left <= 0) or any(result.label == SETUP for result in probed):
+            return PreflightResults([result for results in latest.values() for result in results], tables)
+        if now() >= report_at and left > 0:
+            typer.echo(f"Waiting up to {left:.0f} s for {shorten(', '.join(awaited), 200)}", err=True)
+            report_at = now() + PROGRESS_SECONDS
+        await asyncio.sleep(min(RETRY_SECONDS, left))
+
+
+def _cases(results: PreflightResults, chosen: CanarySection) -> Iterator[Case]:
+    for result in results.checks:
+        name = f"{result.check.name} at {result.address}" if result.address else result.check.name
+        yield Case(_service_of(result.check), name, result.label, result.problem, result.total_ms / 1000)
+    services = {endpoint.name: _service_of(endpoint) for endpoint in chosen.endpoints}
+    for table in results.tables:
+        yield Case(services[table.endpoint], table.endpoint, FAILS if table.error else OK, table.error or "")
+
+
+def _write_junit(path: Path | None, cases: list[Case]) -> None:
+    if path is None:
+        return
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(junit_xml(cases))
+    except OSError as error:
+        fail(f"fivenines test: {path} cannot be written ({error.strerror}): name another file with --junit")

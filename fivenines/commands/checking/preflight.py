@@ -1,0 +1,99 @@
+"""Test everything in a configuration once, for ``fivenines config check --ask`` (shell).
+
+This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, reads each job's
+token, and sends a test page to each destination.
+"""
+
+import asyncio
+from typing import Any
+
+import msgspec
+
+from fivenines.commands.checking import check_results
+from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
+from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
+from fivenines.commands.checking.check_results import FAILS, OK
+from fivenines.commands.checking.check_table import TableCheckResult, check_tables
+from fivenines.commands.checking.probe_once import run_configured_checks
+from fivenines.commands.checking.send_test_page import PageDeliveryResult, send_test_pages
+from fivenines.config import Config
+
+
+class PreflightResults(msgspec.Struct, frozen=True):
+    """The results of all tests, by kind: checks, DynamoDB tables, request counters, test pages and jobs."""
+
+    checks: list[check_results.CheckResult] = []
+    tables: list[TableCheckResult] = []
+    counters: list[CounterCheckResult] = []
+    pages: list[PageDeliveryResult] = []
+    jobs: list[JobCheckResult] = []
+    destination_titles: dict[str, str] = {}
+
+    def rows(self) -> list[tuple[str, ...]]:
+        """Return one table row per result: status, name, target and details."""
+        return [
+            *(row for result in self.checks for row in check_results.format_rows(result)),
+            *(
+                (_status_label(result.error), result.endpoint, f"table {result.table}", result.error or "active")
+                for result in self.tables
+            ),
+            *(
+                (_status_label(result.problem), result.server, result.counter, result.message)
+                for result in self.counters
+            ),
+            *(
+                (_status_label(job.error), job.name, job.schedule, job.error or f"ping with: {job.command}")
+                for job in self.jobs
+            ),
+            *(
+                (
+                    _status_label(result.error),
+                    self.destination_titles.get(result.destination, result.destination),
+                    "a test page",
+                    result.error or f"accepted, {result.seconds * 1000:.0f} ms",
+                )
+                for result in self.pages
+            ),
+        ]
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the results as a JSON object for ``--json``."""
+        return {
+            "checks": [check_results.as_json(result) for result in self.checks],
+            "endpoints": [
+                {"name": result.endpoint, "ok": result.error is None, "error": result.error} for result in self.tables
+            ],
+            "counters": [
+                {
+                    "name": result.server,
+                    "ok": not result.problem,
+                    "reason": result.problem or None,
+                    "said": result.message,
+                }
+                for result in self.counters
+            ],
+            "jobs": [job._asdict() | {"ok": job.error is None} for job in self.jobs],
+            "destinations": [
+                {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.pages
+            ],
+        }
+
+
+async def run_preflight(config: Config, by: str) -> PreflightResults:
+    """Run all tests, sending the test pages in the name of the operator ``by``.
+
+    Raise RuntimeError if a destination needs a Python package that is not installed.
+    """
+    checks, tables, counters = await asyncio.gather(
+        run_configured_checks(config),
+        check_tables(config.canary.share_of(*config.own_zones)),
+        check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
+    )
+    pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
+    return PreflightResults(
+        checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations)
+    )
+
+
+def _status_label(error: str | None) -> str:
+    return FAILS if error else OK

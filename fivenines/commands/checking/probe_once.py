@@ -1,0 +1,87 @@
+"""Run checks once from this process, as a canary would, and return the results (shell).
+
+``fivenines watch``, ``fivenines test`` and ``fivenines config check --ask`` use this.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import Iterable
+from time import monotonic
+
+import msgspec
+
+from canary.client.classify import SUCCESS
+from canary.client.faults import Component
+from canary.client.network import Network
+from canary.client.path import PathMap
+from canary.client.probe import HostTools, Probe
+from canary.client.resolver import Resolver
+from canary.client.trace import AttemptFailed, Trace
+from canary.config import CanaryConfig, EndpointConfig
+from canary.config.checks import AddressedCheck
+from canary.config.names import format_address
+from canary.kinds.kind import Kind
+from fivenines.commands.checking.check_results import CheckResult
+from fivenines.commands.checking.remedies import Written
+from fivenines.config import Config
+from fivenines.config.check_locations import check_locations
+from fivenines.embedded.config_files import setup_problem
+from fivenines_core.io.validation_errors import locate
+
+HOST, LOCATION = "fivenines", "here"
+MAX_CONCURRENT_PROBES = 64
+"""More could use up this process's files, or delay each other past their timeouts."""
+
+
+async def run_configured_checks(config: Config, checks: Iterable[Kind] | None = None) -> list[CheckResult]:
+    """Run ``checks`` of a loaded file, or all that this machine runs, with remedies in the terms of that file."""
+    tree, written = config.origin.tree, {}
+    for check, location in zip(config.canary.checks, check_locations(tree), strict=False):
+        node = locate(location, tree)[1]
+        written[check.name] = Written(node.value if isinstance(node.value, dict) else (), location[0] == "services")
+    checks = config.canary.share_of(*config.own_zones).checks if checks is None else checks
+    results = await run_checks(checks, config.canary)
+    return [msgspec.structs.replace(result, written=written.get(result.check.name, Written())) for result in results]
+
+
+async def run_checks(checks: Iterable[Kind], canary: CanaryConfig) -> list[CheckResult]:
+    """Probe each address of each check once, with the canaries' timeouts and resolvers; failures are in the results."""
+    prepared = [(check, setup_problem(check)) for check in checks]  # up front: loading blocks, and would delay probes
+    slots = asyncio.Semaphore(MAX_CONCURRENT_PROBES)
+    by_check = await asyncio.gather(*(_run_check(check, problem, canary, slots) for check, problem in prepared))
+    return [result for results in by_check for result in results]
+
+
+async def _run_check(check: Kind, problem: str, canary: CanaryConfig, slots: asyncio.Semaphore) -> list[CheckResult]:
+    if problem:
+        return [CheckResult(check, Trace(), SUCCESS, setup_problem=problem)]
+    timeout = check.deadline_seconds or canary.deadline_seconds
+    network = Network(Component(HOST, LOCATION, "canary"), {}, PathMap(canary))
+    with (
+        contextlib.closing(Resolver(canary.resolver, canary.domain_resolvers)) as resolver,
+        contextlib.closing(HostTools(HOST, LOCATION, network, resolver)) as tools,
+    ):
+
+        async def probe(turn: int, address: str | None) -> CheckResult:
+            async with slots:
+                trace = await check.attempt(Probe(tools, turn, monotonic() + timeout, address))
+            return CheckResult(check, trace, trace.verdict or SUCCESS, address and (trace.address or address))
+
+        async with slots:
+            turns = list(enumerate(await _addresses(check, tools, timeout)))
+        if check.may_write:  # one run could undo what another has written
+            return [await probe(*turn) for turn in turns]
+        return await asyncio.gather(*(probe(*turn) for turn in turns))
+
+
+async def _addresses(check: Kind, tools: HostTools, seconds: float) -> list[str | None]:
+    """Return the addresses that a canary probes in rotation, or ``[None]`` if the target itself names the only one."""
+    if not isinstance(check, AddressedCheck):
+        return [None]
+    host, port = check.host_and_port
+    endpoint = EndpointConfig(name=check.name, host=host, port=port, addresses=check.addresses)
+    with contextlib.suppress(AttemptFailed, OSError):  # the probe will report it
+        addresses = await asyncio.wait_for(tools.dialer.resolve(endpoint, check, Trace()), seconds)
+        if check.addresses or len(addresses) > 1:
+            return [format_address(*address) for address in addresses]
+    return [None]

@@ -1,0 +1,1 @@
+"""Tables and text for the terminal, made from the alarm engine's responses."""

@@ -1,0 +1,210 @@
+"""Render the default screen of ``fivenines status`` from the response of ``GET /v1/services`` (pure).
+
+The screen has a summary line, warnings about the monitoring itself, the open incidents, and one line per service with
+its uptime and remaining budget. It has at most 23 lines, so that it fits a standard terminal.
+"""
+
+import textwrap
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from dashboards.console import jobs, locations, wording
+from dashboards.console.overview import page_countdown, page_rule
+from fivenines.commands.display.location_table import location_lines
+from fivenines.commands.display.service_table import STATES, service_lines
+from fivenines.commands.display.views import (
+    breakdown_table,
+    escape_for_terminal,
+    format_percent,
+    incident_title,
+    render_matrix,
+)
+from fivenines_core.model.formatting import duration, local_time
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Monitoring
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.fleet import Fleet
+
+ROWS = 23
+"""A terminal has 24 rows, and the prompt needs one."""
+MAX_INCIDENTS = 3
+MAX_WARNINGS = 4
+MAX_PENDING = 3
+MAX_BLIPS = 5
+MAX_LOCATIONS = 4
+MIN_SERVICES = 5
+"""The locations are left out of a screen that would have less room than this for services."""
+
+
+def render_overview(
+    response: dict[str, Any],
+    width: int = 80,
+    *,
+    alone: bool = True,
+    fleet: Fleet | None = None,
+    figures: ByLocation | None = None,
+) -> RenderableType:
+    """Render the overall state, problems of the monitoring itself, and the worst incidents, services and locations.
+
+    ``alone`` is False when other regions share the screen.
+    """
+    overview = read(response, Services)
+    warnings = [_line(text, "yellow") for text in (*_fleet_warnings(fleet), *_monitoring_warnings(overview.monitoring))]
+    head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS]]
+    head += _incident_lines(overview.incidents, overview.incidents_open, overview.at)
+    head += _pending_lines(overview.services, overview.at)[:MAX_PENDING]
+    head += [_line("")] if alone else []
+    room, by_location = ROWS - len(head) - 3, render_locations(figures, MAX_LOCATIONS)
+    if room - len(by_location) < min(MIN_SERVICES, overview.total):
+        by_location = []
+    rows = overview.services[: room - len(by_location)]
+    more = f"{overview.total - len(rows):,} more services. " if overview.total > len(rows) else ""
+    foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
+    return Group(*head, *_table(rows, overview, width), *by_location, *foot)
+
+
+def render_locations(figures: ByLocation | None, limit: int | None = None) -> list[Text]:
+    """Render availability and latency by location below an empty line; nothing if there is only one location."""
+    lines = [_line(text, style) for text, style in location_lines(figures, limit)]
+    return [_line(""), *lines] if lines else []
+
+
+def _fleet_warnings(fleet: Fleet | None) -> list[str]:
+    sentences = locations.warnings(fleet) if fleet and locations.is_distributed(fleet) else []
+    return [f"{_plain(sentence)}: see fivenines locations" for sentence in sentences]
+
+
+def render_service_detail(
+    response: dict[str, Any], figures: ByLocation | None = None, width: int = 80
+) -> RenderableType:
+    """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
+    row = read(response, ServiceDetail)
+    incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
+    tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
+    return Group(
+        *_table([row], row, width),
+        *_uptime_lines(row),
+        *_pending_lines([row], row.at),
+        *incidents,
+        *_detail_lines(row, row.time_zone),
+        *render_locations(figures),
+        _line(""),
+        *tables,
+    )
+
+
+def _plain(text: str) -> str:
+    """Replace the console's thin spaces, which many terminal fonts lack."""
+    return text.replace(wording.THIN, " ")
+
+
+def _pending_lines(rows: list[Service], at: float) -> list[Text]:
+    """Return a line for each service that is down and has not paged yet, is no longer probed, or has just recovered."""
+    countdowns = ((row.name, page_countdown(row)) for row in rows if not row.is_unprobed)
+    lines = [f"{'DOWN':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
+    if unprobed := [row.name for row in rows if row.is_unprobed]:
+        lines.insert(0, f"{'STALE':<7}Nobody probes {locations.few(unprobed)} now; the state is the last one seen")
+    lines += [f"{'BACK':<7}{row.name}: {wording.recovered(row.recovered_at, at)}" for row in rows if row.recovered_at]
+    return [_line(_plain(text), "yellow") for text in lines]
+
+
+def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
+    """Yield who owns a service, its job, its counters if it has checks too, its paging rule and its latest blips."""
+    about = {
+        "Title": service.title != service.name and service.title,
+        "Owner": service.owner,
+        "Runbook": service.runbook,
+    }
+    yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
+    if service.job:
+        yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
+    if counters := service.counters:
+        failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
+        yield _line(f"Counters: {format_percent(counters.availability)}, {failed}.")
+    if rule := page_rule(service):
+        yield Text(_plain(rule))
+        yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
+    for blip in service.blips[:MAX_BLIPS]:
+        began = blip.first_failure_at
+        lasted = duration((blip.closed_at or began) - began)
+        yield _line(
+            f"{'BLIP':<7}{wording.day(began, time_zone)} {local_time(began, time_zone)} · {lasted} · {blip.title}",
+            "dim",
+        )
+    if service.blips_total > MAX_BLIPS:
+        yield _line(f"{'':<7}All of them: fivenines incidents --blips --service {service.name}", "dim")
+
+
+def _table(rows: list[Service], response: Services | ServiceDetail, width: int) -> list[Text]:
+    lines = service_lines(rows, response.at, width, response.time_zone)
+    return [_line(_plain(text), style) for text, style in lines]
+
+
+def _uptime_lines(row: Service) -> Iterator[Text]:
+    """Yield the verdict with the allowance, and the downtime that planned work took out."""
+    if row.uptime is None or row.uptime_verdict is None:
+        return
+    verdict = row.uptime_verdict.replace("not_enough_watched", f"watched for only {duration(row.watched_seconds)}")
+    allowed = duration(row.downtime_allowed_seconds or 0.0)
+    yield _line(f"Objective: {row.objective * 100:.10g} % allows {allowed} down; {verdict}.")
+    if row.planned_downtime_seconds:
+        yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
+
+
+def _line(text: str, style: str = "") -> Text:
+    return Text(escape_for_terminal(text.replace("\n", " ")), style, no_wrap=True, overflow="ellipsis")
+
+
+def _summary_line(overview: Services, *, monitoring_ok: bool) -> Text:
+    counts, open_count = {state: n for state, n in overview.counts.items() if n}, overview.incidents_open
+    worst = next(iter(counts), "unknown")
+    worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
+    prefix = (
+        "All healthy: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
+    )
+    states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
+    sign, style = STATES[worst]
+    at = local_time(overview.at, overview.time_zone)
+    return _line(f"{sign} {prefix}{states} · {overview.region}, {at}", style)
+
+
+def _incident_lines(incidents: Sequence[Incident | ServiceIncident], total: int, at: float) -> Iterator[Text]:
+    for incident in incidents[:MAX_INCIDENTS]:
+        style = "red" if incident.severity == "page" else "yellow"
+        yield _line(f"{incident.severity.upper():<7}{incident_title(incident)}", style)
+        facts = [incident.id, duration(at - incident.first_failure_at)]
+        if incident.muted_by:
+            facts.append("muted")
+        elif incident.acknowledged_by:
+            facts.append(f"acknowledged by {incident.acknowledged_by}")
+        elif incident.severity == "page":
+            facts.append("not acknowledged")
+        yield _line(f"{'':<7}{' · '.join(facts)}", "dim")
+    if total > MAX_INCIDENTS:
+        yield _line(f"{'':<7}and {total - MAX_INCIDENTS} more: fivenines incidents --state open")
+
+
+def _monitoring_warnings(health: Monitoring) -> Iterator[str]:
+    """Yield warnings about the monitoring itself, the most serious first."""
+    reporting, known = health.canaries.heard, health.canaries.known
+    if health.feed_error:
+        yield from textwrap.wrap(f"No fresh data: {health.feed_error}", 80)
+    elif reporting < known:
+        yield f"Only {reporting} of {known} canary hosts report"
+    names_by_warning = {
+        "Pages do not reach": [
+            health.title_of(destination.name) for destination in health.delivery.destinations if destination.broken
+        ],
+        "Collectors that do not respond": [feed.url for feed in health.feeds if not feed.ok],
+        "Failing background tasks": [task.name for task in health.tasks if task.ill],
+        "Servers that do not report": [target.target for target in health.targets_down],
+        "Ignored canary hosts": [host.host for host in health.recused],
+    }
+    yield from (f"{text}: {', '.join(names)}" for text, names in names_by_warning.items() if names)
+    if health.services_not_followed:
+        yield f"The alarm engine is full: it does not evaluate {health.services_not_followed:,} services"

@@ -1,0 +1,98 @@
+"""Lay out services as lines of a terminal, with their uptime, downtime and remaining budget (pure)."""
+
+from collections.abc import Sequence
+
+from dashboards.console import jobs, wording
+from fivenines.commands.display.views import format_percent
+from fivenines_core.model.formatting import duration
+from fivenines_core.wire.api_services import Service
+
+STATES = {
+    "failing": ("✖", "bold red"),
+    "degraded": ("!", "yellow"),
+    "unknown": ("?", "bold yellow"),
+    "maintenance": ("◆", "blue"),
+    "ok": ("●", "green"),
+}
+
+
+def service_lines(services: Sequence[Service], at: float, width: int, time_zone: str) -> list[tuple[str, str]]:
+    """Return the text and style of the heading, each service and a caption. The objective gives way to long names."""
+    measured = [service for service in services if not service.job_only]
+    in_time = any(service.has_uptime for service in measured)
+    headings = {"ratio": "uptime" if in_time else "availability", "objective": "objective"}
+    headings |= ({"down": "downtime"} if in_time else {}) | {"budget": "budget left"}
+    figures = {service.name: _figures(service, at) for service in measured}
+    widths = {key: max(len(cells[key]) for cells in (headings, *figures.values())) for key in headings}
+    states = [_state(service, at) for service in services]
+    state_width = max(map(len, ["state", *states]))
+    name_width = max(map(len, ["service", *(service.name for service in services)]))
+    room = width - 4 - state_width - sum(size + 2 for size in widths.values())
+    if room < name_width:
+        room += widths.pop("objective") + 2
+    name_width = max(7, min(name_width, room))
+
+    def line(sign: str, name: str, state: str, rest: dict[str, str] | str) -> str:
+        text = rest if isinstance(rest, str) else "  ".join(rest[key].rjust(size) for key, size in widths.items())
+        return f"{sign} {_shorten(name, name_width):<{name_width}}  {state:<{state_width}}  {text}"
+
+    lines = [(line(" ", "service", "state", "runs" if services and not measured else headings), "dim")]
+    for service, state in zip(services, states, strict=True):
+        sign, style = STATES[service.state]
+        rest = figures.get(service.name) or _runs(service, at, width - len(line(sign, "", "", "")))
+        lines.append((line(sign, service.name, state, rest), style))
+    return [*lines, (_caption(measured, time_zone), "dim")] if measured else lines
+
+
+def _state(service: Service, at: float) -> str:
+    if service.recovered_at and service.state == "ok":
+        return "recovered"
+    if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):
+        return service.job.state
+    return service.state + ("" if service.since is None else f" {_rough_duration(at - service.since)}")
+
+
+def _figures(service: Service, at: float) -> dict[str, str]:
+    cells = {"ratio": "–", "objective": f"{service.objective * 100:.10g} %", "down": "–", "budget": "–"}
+    if not service.has_uptime:
+        remaining = service.budget_left
+        budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
+        if service.budget_ends_at and service.state != "ok":  # the forecast extends the last hour, even past a recovery
+            budget += f", for {_rough_duration(service.budget_ends_at - at)}"
+        return cells | {"ratio": format_percent(service.availability), "budget": budget}
+    if service.downtime_seconds is None or service.downtime_allowed_seconds is None:
+        return cells
+    left = service.downtime_allowed_seconds - service.downtime_seconds
+    return cells | {
+        "ratio": "~" * service.uptime_estimated + format_percent(service.uptime),
+        "down": duration(service.downtime_seconds),
+        "budget": duration(left) if left >= 0 else f"{duration(max(1.0, -left))} over",
+    }
+
+
+def _runs(service: Service, at: float, room: int) -> str:
+    if (job := service.job) is None:
+        return ""
+    runs, last, due = jobs.runs(job), jobs.last_ping(job, at), f"next {jobs.next_ping(job, at)}"
+    whole = f"{runs}, {last}, {due}"
+    return whole if runs and len(whole) <= room else f"{runs or last}, {due}"
+
+
+def _caption(services: Sequence[Service], time_zone: str) -> str:
+    """Name the period, which is "since 26 Dec" until one of the services has 30 days."""
+    since = min((each.watched_since or 0.0 for each in services if each.availability is not None), default=0.0)
+    period = f"Figures since {wording.day(since, time_zone)}; the budget is for 30 days." if since else "Last 30 days."
+    return period + " ~ means estimated." * any(service.uptime_estimated for service in services)
+
+
+def _shorten(name: str, width: int) -> str:
+    """Shorten a name in the middle, because names often differ at their ends."""
+    return name if len(name) <= width else f"{name[: width // 2]}…{name[width // 2 + 1 - width :]}"
+
+
+def _rough_duration(seconds: float) -> str:
+    """Format a duration in its largest unit, for a narrow column."""
+    for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
+        if seconds >= size:
+            return f"{seconds // size:.0f} {unit}"
+    return f"{max(0, int(seconds))} s"

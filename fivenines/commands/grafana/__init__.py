@@ -1,0 +1,1 @@
+"""Commands that generate Grafana dashboards and the Prometheus rules behind them."""

@@ -1,0 +1,77 @@
+"""The commands ``fivenines dashboards build|check|push``: generate, validate and upload Grafana dashboards (shell)."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from dashboards.prometheus import PROMETHEUS_URL
+from fivenines.commands.shared.options import FINDING, ConfigOption, fail, load_config_or_exit, load_effective_config
+from fivenines.config.origin import Purpose
+
+app = typer.Typer(
+    help="Generate, check and upload Grafana dashboards.\n\nExample: fivenines dashboards push", no_args_is_help=True
+)
+
+
+@app.command()
+def build(
+    out: Annotated[Path, typer.Option("--out", help="Output folder.")] = Path("dashboards/generated"),
+    config: ConfigOption = None,
+    prometheus: Annotated[
+        str, typer.Option("--prometheus", metavar="URL", help="Where Grafana finds Prometheus.")
+    ] = PROMETHEUS_URL,
+) -> None:
+    """Write the Grafana dashboards as JSON files.
+
+    Also writes provisioning/, with this installation's files and tokens for Grafana, Prometheus and Alertmanager.
+
+    Example: fivenines dashboards build --out /var/lib/grafana/dashboards/fivenines
+    """
+    from dashboards.build import GENERATED  # noqa: PLC0415
+    from dashboards.build import build as build_boards  # noqa: PLC0415
+    from fivenines.commands.grafana.provisioning import write_provisioning  # noqa: PLC0415
+
+    if not prometheus.startswith(("http://", "https://")) or "@" in prometheus:
+        fail(f"--prometheus: write an address without a login, such as {PROMETHEUS_URL}")
+    out = out.expanduser()
+    try:
+        paths = build_boards(out)
+        if out.resolve() != GENERATED.resolve():
+            paths += write_provisioning(load_effective_config(config), out, prometheus)
+    except OSError as error:
+        fail(f"fivenines dashboards build: {out} cannot be written ({error.strerror}): name another folder with --out")
+    for path in paths:
+        typer.echo(path)
+
+
+@app.command()
+def check() -> None:
+    """Check that the dashboards are valid and the generated JSON is up to date. Exit status 1 if not.
+
+    Example: fivenines dashboards check
+    """
+    from dashboards.check import check as check_boards  # noqa: PLC0415
+
+    problems = check_boards()
+    for problem in problems:
+        typer.echo(problem)
+    if problems:
+        raise typer.Exit(FINDING)
+    typer.echo("Dashboards valid.")
+
+
+@app.command()
+def push(config: ConfigOption = None) -> None:
+    """Upload the dashboards to Grafana. Uses grafana.url and grafana.token_file in fivenines.yaml.
+
+    Example: fivenines dashboards push --config fivenines.yaml
+    """
+    from dashboards.grafana import GrafanaError  # noqa: PLC0415
+    from dashboards.grafana import push as push_boards  # noqa: PLC0415
+
+    try:
+        for line in push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana):
+            typer.echo(line)
+    except GrafanaError as error:
+        fail(f"fivenines dashboards push: {error}")

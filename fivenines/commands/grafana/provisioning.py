@@ -1,0 +1,92 @@
+"""Write the files that connect Prometheus and Grafana to this installation, for ``dashboards build`` (shell)."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from dashboards.build import provisioning_files
+from dashboards.prometheus import TOKEN_FILE, ScrapeTarget, prometheus_config
+from fivenines.commands.shared.command_table import RESOLVE_DEMO, definition_at
+from fivenines.commands.shared.options import print_warnings
+from fivenines.config import Config
+from fivenines.embedded.component_specs import monitoring_components
+from fivenines.embedded.wiring import resolve_monitoring
+from fivenines_core.io.durable_files import replace_durably
+from fivenines_core.io.secret_file import read_token
+
+
+def write_provisioning(config: Config, boards: Path, prometheus_url: str) -> Iterator[Path]:
+    """Write the files that ``boards/provisioning`` lacks, and yield their paths. Users may have edited the others."""
+    config, folder = _as_started(config), boards / "provisioning"
+    access: dict[str, dict[str, object]] = {"collector": _collector_tls(config)}
+    tokens = {}
+    for job, file in _token_files(config).items():
+        name = TOKEN_FILE if job == "collector" else f"fivenines_{job}_token"
+        access.setdefault(job, {})["authorization"] = {"credentials_file": name}
+        try:
+            tokens[name] = read_token(file)
+        except (OSError, ValueError) as error:
+            print_warnings([f"{name} is not written: {error}. Build again as the user of a running fivenines."])
+    scraping = prometheus_config(_scrape_targets(config), access, region=config.cfa.region)
+    folder.mkdir(exist_ok=True)
+    for name, text in (provisioning_files(boards, prometheus_url) | {"prometheus.yml": scraping} | tokens).items():
+        if not (path := folder / name).exists():
+            replace_durably(path, [text.encode()], 0o600 if name in tokens else 0o666)
+            yield path
+        elif not _holds(path, text):
+            print_warnings(
+                [f"{path} is kept, but may not fit this installation. To renew it, delete it and build again."]
+            )
+
+
+def _holds(path: Path, text: str) -> bool:
+    try:
+        return path.read_bytes().strip() == text.encode().strip()
+    except PermissionError:  # a token that was handed to Prometheus' user
+        return False
+
+
+def _as_started(config: Config) -> Config:
+    """Return the settings that ``up`` would run with, unless it or the user has connected the components already."""
+    if "collector" in config.cfa.model_fields_set:
+        return config
+    if config.services:
+        return resolve_monitoring(config, config.state_dir)
+    demo: Config = definition_at(RESOLVE_DEMO)(config)
+    return demo
+
+
+def _token_files(config: Config) -> dict[str, Path]:
+    files = {
+        "collector": config.collector.read_token_file or config.collector.token_file,
+        "cfa": config.cfa.read_token_file,
+        "canary": config.canary.read_token_file,
+        "console": config.console.read_token_file,
+    }
+    return {job: file for job, file in files.items() if file}
+
+
+def _collector_tls(config: Config) -> dict[str, object]:
+    """Return the job's settings for connecting as the alarm engine does, or else as the canaries do."""
+    if not config.collector.tls_certificate_file:
+        return {}
+    cfa = config.cfa
+    tls = cfa.collector_tls if any(dict(cfa.collector_tls).values()) else config.canary.collector_tls
+    files = {"ca_file": tls.ca_file, "cert_file": tls.certificate_file, "key_file": tls.key_file}
+    settings = {key: str(file.absolute()) for key, file in files.items() if file}
+    if len(cfa.ledger_urls) == 1 and (name := urlsplit(cfa.ledger_urls[0]).hostname):
+        settings["server_name"] = name
+    return {"scheme": "https", "tls_config": settings}
+
+
+def _scrape_targets(config: Config) -> Iterator[ScrapeTarget]:
+    """Yield the components of this machine, and the bundled store's servers if it runs."""
+    for server in config.collector.scrape:
+        if server.role in ("router", "node"):
+            address = urlsplit(server.url).netloc.rpartition("@")[2]
+            yield ScrapeTarget(job=server.role, address=address, component=server.name, zone=server.zone)
+    for spec in monitoring_components(config):
+        if spec.kind == "console" and config.console.private and not config.console.read_token_file:
+            continue  # only people may read it, and no panel needs it
+        name = f"{spec.zone}-canary-1" if spec.zone else spec.name
+        yield ScrapeTarget(job=spec.kind, address=urlsplit(spec.ready_url).netloc, component=name, zone=spec.zone or "")

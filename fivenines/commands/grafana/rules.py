@@ -1,0 +1,52 @@
+"""The commands ``fivenines rules build|check``: generate and validate Prometheus recording and alert rules (shell)."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from fivenines.commands.shared.options import FINDING, fail
+
+app = typer.Typer(
+    help="Generate and check Prometheus recording and alert rules.\n\nExample: fivenines rules build --out rules",
+    no_args_is_help=True,
+)
+OutOption = Annotated[Path, typer.Option("--out", help="Folder for the rule files.")]
+RULES = Path("dashboards/generated/rules")
+
+
+@app.command()
+def build(out: OutOption = RULES) -> None:
+    """Write the Prometheus rules and their unit tests.
+
+    The rules record availability over windows from 5m to 30d, and alert on the error budget's burn rate for objectives
+    of 99.99 % and 99.999 %.
+
+    Example: fivenines rules build --out /etc/prometheus/rules
+    """
+    from dashboards.rules.build import build as build_rules  # noqa: PLC0415
+
+    try:
+        paths = build_rules(out.expanduser())
+    except OSError as error:
+        fail(f"fivenines rules build: {out} cannot be written ({error.strerror}): name another folder with --out")
+    for path in paths:
+        typer.echo(path)
+
+
+@app.command()
+def check(out: OutOption = RULES) -> None:
+    """Check that the rule files are up to date.
+
+    If promtool is installed, also run its checks and the unit tests. Exit status 1 if anything fails.
+
+    Example: fivenines rules check
+    """
+    from dashboards.rules.build import check as check_rules  # noqa: PLC0415
+
+    problems = check_rules(out.expanduser())
+    for problem in problems:
+        typer.echo(problem)
+    if problems:
+        raise typer.Exit(FINDING)
+    typer.echo("Rules valid.")

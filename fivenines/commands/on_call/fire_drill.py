@@ -1,0 +1,84 @@
+"""The command ``fivenines drill page``: send a test page (a fire drill), or show past delivery times (shell)."""
+
+import datetime as dt
+import time
+from typing import Annotated, Any
+
+import typer
+
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.options import FINDING, ConfigOption, JsonOption, load_effective_config, print_json
+from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_client, operator_name
+from fivenines_core.model.inventory import Inventory
+
+POLL_SECONDS = 0.5
+GRACE_SECONDS = 5.0
+"""Extra time to wait after the page's delivery deadline, so that the alarm engine can record late destinations."""
+
+
+def page(
+    now: Annotated[bool, typer.Option("--now", help="Send a test page now and wait until it has arrived.")] = False,
+    config: ConfigOption = None,
+    cfa: CfaOption = None,
+    by: ByOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Show the schedule and results of test pages, or send one.
+
+    Exit status 1 if the latest test page was late at any destination. With --now, a page marked as a test goes to the
+    real destinations, so people on call are alerted.
+
+    Example: fivenines drill page --now
+    """
+    client = operator_client(config, cfa)
+    with exit_on_error("drill page"):
+        drill_id = client.begin_fire_drill(operator_name(by))["id"] if now else None
+        response = client.fire_drills() if drill_id is None else _wait_for_result(client, drill_id)
+    drills = response["drills"] if drill_id is None else response["drills"][:1]
+    if as_json:
+        print_json({**response, "drills": drills})
+    else:
+        typer.echo("\n".join(_format_drills(response, drills, load_effective_config(config).cfa.inventory)))
+    raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
+
+
+def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]:
+    """Poll until every destination has received the test page or is late; return the last response."""
+    deadline = None
+    while True:
+        response = client.fire_drills()
+        drill = response["drills"][0]
+        deadline = deadline or time.monotonic() + response["objective_seconds"] + GRACE_SECONDS
+        if drill["id"] != drill_id or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > deadline:
+            return response
+        time.sleep(POLL_SECONDS)
+
+
+def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], inventory: Inventory) -> list[str]:
+    upcoming = response["next_at"]
+    planned = "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_format_utc(upcoming)}"
+    lines = [f"{planned}; a page must arrive within {response['objective_seconds']:g} s"]
+    for drill in drills:
+        verdict = {True: "in time", False: "LATE", None: "not judged"}[drill["passed"]]
+        scope = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
+        lines.append(f"{_format_utc(drill['began_at'])}  {verdict:<10} {scope}{_format_acknowledgement(drill)}")
+        lines += [f"    {_format_destination(destination, inventory)}" for destination in drill["destinations"]]
+    return lines if drills else [*lines, "No test pages yet. Send one: fivenines drill page --now"]
+
+
+def _format_destination(destination: dict[str, Any], inventory: Inventory) -> str:
+    delivery = "has not taken it" if destination["seconds"] is None else f"{destination['seconds']:.2f} s"
+    late = " LATE" if destination["in_time"] is False else ""
+    error = f"  ({destination['error']})" if destination["error"] else ""
+    return f"{inventory.destination_title(destination['name']):<20} {delivery}{late}{error}"
+
+
+def _format_acknowledgement(drill: dict[str, Any]) -> str:
+    if drill["acknowledged_at"] is None:
+        return ""
+    return f"; {drill['acknowledged_by']} answered after {drill['acknowledged_at'] - drill['began_at']:.0f} s"
+
+
+def _format_utc(at: float) -> str:
+    return dt.datetime.fromtimestamp(at, tz=dt.UTC).strftime("%a %Y-%m-%d %H:%M:%SZ")

@@ -1,0 +1,144 @@
+"""The command ``fivenines gate``: decide whether a deployment may proceed (shell).
+
+The alarm engine makes the decision; this command turns it into an exit status for deployment pipelines.
+"""
+
+import contextlib
+import time
+from typing import Annotated, Any
+
+import typer
+
+from cfa.deployments.gate.decision import BAKE_SECONDS, TOLERANCE, percent
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.options import (
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
+from fivenines.commands.shared.times import parse_duration_option, parse_time_option
+from fivenines.config.durations import parse_duration
+
+EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
+POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
+TIMEOUT_SECONDS = 30.0
+"""Long enough that a pipeline does not roll back because the alarm engine was briefly busy."""
+MIN_EPOCH_SECONDS = 1e9
+"""A smaller ``--since`` is not a Unix time, but a duration that lacks its unit."""
+
+
+def gate(
+    version: Annotated[str | None, typer.Option("--version", help="The version, as the service reports it.")] = None,
+    service: Annotated[
+        str, typer.Option("--service", help="The service. Default: the only one, or else the bundled store.")
+    ] = "",
+    since: Annotated[
+        str | None,
+        typer.Option("--since", help="When the deployment began: a UTC time, seconds since 1970, 5m (ago) or now."),
+    ] = None,
+    wait: Annotated[
+        str, typer.Option("--wait", help="Keep checking for up to this long while the decision is hold, e.g. 10m.")
+    ] = "",
+    bake: Annotated[
+        str, typer.Option("--bake", help="Observe the version for at least this long before promoting it.")
+    ] = f"{BAKE_SECONDS:g}s",
+    tolerance: Annotated[
+        str, typer.Option("--tolerance", help="Promote only once a failure rate this high is ruled out.")
+    ] = f"{TOLERANCE:.0%}",
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    cfa: CfaOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Decide whether to promote, hold or roll back a deployment.
+
+    Evaluates the errors and latency of the deployed version. Exit status: 0 promote, 1 roll back, 3 hold, 2 usage error
+    or alarm engine unreachable. For a service that reports no version, use --since without --version.
+
+    Example: fivenines gate --service shop --version 1.4.2 --wait 10m
+    """
+    if version is None and since is None:
+        fail("fivenines gate: pass --version VERSION, or --since TIME for a service that reports no version")
+    query = {
+        "service": escape_invalid_utf8(service),
+        "bake": parse_duration_option("--bake", bake),
+        "tolerance": _parse_ratio(tolerance),
+    }
+    if version is not None:
+        query["version"] = escape_invalid_utf8(version)
+    if since is not None:
+        query["since"] = _parse_since(since)
+    client = AlarmEngineClient.from_config(load_effective_config(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
+    with exit_on_error("gate"):
+        response = _wait_for_decision(client, query, parse_duration_option("--wait", wait) if wait else 0.0)
+    _print_decision(response, as_json)
+    raise typer.Exit(EXIT_STATUS[response["decision"]])
+
+
+def _wait_for_decision(client: AlarmEngineClient, query: dict[str, Any], seconds: float) -> dict[str, Any]:
+    """Poll for up to ``seconds`` until the decision is not "hold", and return the last response.
+
+    After the first response, errors are tolerated until the time is up, because the alarm engine may be restarting.
+    """
+    response, began, next_progress_at = client.gate(query), time.monotonic(), 0.0
+    reason = response["reason"]
+    while response["decision"] == "hold" and (waited := time.monotonic() - began) < seconds:
+        if waited >= next_progress_at:
+            typer.echo(f"{waited:4.0f} s  hold: {reason}", err=True)
+            next_progress_at = waited + PROGRESS_SECONDS
+        time.sleep(min(POLL_SECONDS, seconds - waited))
+        try:
+            response = client.gate(query)
+            reason = response["reason"]
+        except (EngineUnreachable, RequestRejected) as error:
+            if time.monotonic() - began >= seconds:
+                raise
+            reason = str(error)
+    return response
+
+
+def _parse_since(text: str) -> float:
+    if text.strip().lower() == "now":
+        return time.time()
+    with contextlib.suppress(ValueError):
+        return float(text) if float(text) >= MIN_EPOCH_SECONDS else time.time() - parse_duration_option("--since", text)
+    with contextlib.suppress(ValueError):
+        return time.time() - parse_duration(text.removesuffix(" ago"))
+    at = parse_time_option("--since", text)
+    if at > time.time() + 60:
+        fail(f"--since: {text} is in the future. A time without a zone is UTC.")
+    return at
+
+
+def _parse_ratio(text: str) -> float:
+    number = text.strip().replace(",", ".")
+    try:
+        return float(number[:-1]) / 100 if number.endswith("%") else float(number)
+    except ValueError:
+        fail(f"--tolerance: {text!r} is no share; write 1% or 0.01")
+
+
+def _format_evidence(evidence: dict[str, Any]) -> str:
+    criterion = "failed" if evidence["limit_ms"] is None else f"over {evidence['limit_ms']:g} ms"
+    observed = f"{evidence['bad']} of {evidence['total']}"
+    baseline = (
+        f"{evidence['baseline']} {evidence['baseline_bad']} of {evidence['baseline_total']}"
+        if evidence["baseline_total"]
+        else "no baseline"
+    )
+    return f"  {evidence['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {percent(evidence['allowed']):<8} {evidence['result']}"
+
+
+def _print_decision(response: dict[str, Any], as_json: bool) -> None:
+    if as_json:
+        print_json(response)
+        return
+    deployment = " ".join(filter(None, (response["service"], response["version"])))
+    typer.echo(f"{response['decision'].replace('_', ' ').upper()} {deployment}: {response['reason']}")
+    for finding in response["evidence"]:
+        typer.echo(_format_evidence(finding))

@@ -1,0 +1,153 @@
+"""The command ``fivenines incidents``: list, show, acknowledge, annotate, publish and resolve incidents (shell)."""
+
+import json
+from typing import Annotated, Any, Literal, NoReturn
+
+import typer
+from rich.console import Console
+
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.display.views import incident_table, incident_text
+from fivenines.commands.shared.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.shared.options_operators import (
+    ByOption,
+    CfaOption,
+    escape_invalid_utf8,
+    operator_client,
+    operator_name,
+)
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.incident import Severity
+
+API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
+USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID"
+CONFIRMATIONS = {
+    "note": "note added to",
+    "publish": "public update added to",
+    "retract": "newest public update removed from",
+    "acknowledge": "acknowledged:",
+    "resolve": "resolved until it fails again:",
+}
+ActionArgument = Annotated[
+    list[str] | None,
+    typer.Argument(metavar=f"[{USAGE_FORMS.replace('·', '|')}]", help="The action. Default: list."),
+]
+ServiceOption = Annotated[
+    str, typer.Option("--service", help="Only incidents of this service. With ack: only these, as in blog,shop.")
+]
+StateOption = Annotated[
+    Literal["open", "closed", "all"],
+    typer.Option("--state", case_sensitive=False, help="Only incidents in this state."),
+]
+SearchOption = Annotated[str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")]
+CommentOption = Annotated[
+    str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")
+]
+
+
+def incidents(
+    what: ActionArgument = None,
+    state: StateOption = "all",
+    search: SearchOption = "",
+    service: ServiceOption = "",
+    team: Annotated[str, typer.Option("--team", help="With ack: only this team's services.")] = "",
+    severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
+    blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
+    comment: CommentOption = "",
+    by: ByOption = None,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """List, show, acknowledge, annotate or resolve incidents, or post a public update.
+
+    The list is sorted newest first. With list and show, the exit status is 1 if an incident shown is open.
+
+    A note is private. The text of publish appears on the status page; retract removes the newest such update.
+
+    Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
+
+    Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
+    """
+    client = operator_client(config, cfa)
+    filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
+    filters["blips"] = "only" if blips else "exclude"
+    try:
+        match what or ["list"]:
+            case ["ack", name] if team and not service:
+                own = _failing_services(client.incident(name), team, load_effective_config(config).cfa.inventory)
+                _update(client, name, "acknowledge", by=by, text=comment, service=",".join(own), as_json=as_json)
+            case _ if team:
+                fail("fivenines incidents: write ack ID --team NAME, without --service.")
+            case ["list"]:
+                _print_list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
+            case ["show", name]:
+                _print_incident(client.incident(name), as_json)
+            case ["note" | "publish" as verb, name, *text] if text:
+                _update(client, name, verb, by=by, text=" ".join(text), as_json=as_json)
+            case ["ack" | "retract" | "resolve" as verb, name]:
+                _update(
+                    client, name, API_ACTIONS[verb], by=by, text=comment, service=filters["service"], as_json=as_json
+                )
+            case _:
+                fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
+    except (EngineUnreachable, RequestRejected) as error:
+        fail(f"fivenines incidents: {error}")
+
+
+def _failing_services(incident: dict[str, Any], team: str, inventory: Inventory) -> list[str]:
+    """Return the team's failing services. Exit if there is none, because naming none would acknowledge all."""
+    if team not in inventory.teams:
+        fail(f"No team {team!r}. Configured: {', '.join(inventory.teams) or 'none'}.")
+    parts = incident.get("affected") or [{"service": incident["scope"].get("service"), "state": "failing"}]
+    failing = {part["service"] for part in parts if part["state"] == "failing"}
+    if not (own := [name for name in inventory.services_of(team) if name in failing]):
+        fail(f"No service of {team} is failing in {incident['id']}. To acknowledge all of it, leave out --team.")
+    return own
+
+
+def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn:
+    matches = response["incidents"]
+    if as_json:
+        print_json(matches)
+    elif matches:
+        Console().print(incident_table(read(matches, list[Incident])))
+    else:
+        typer.echo(f"no {'' if state == 'all' else state + ' '}incidents")
+    if response.get("total", 0) > len(matches):
+        typer.echo(f"These are the newest {len(matches):,} of {response['total']:,}.", err=True)
+    raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in matches) else 0)
+
+
+def _print_incident(response: dict[str, Any], as_json: bool) -> NoReturn:
+    console, incident = Console(), read(response, Incident)
+    text = incident_text(incident, console.width) if console.is_terminal else incident_text(incident)
+    typer.echo(json.dumps(response, indent=2) if as_json else text)
+    raise typer.Exit(FINDING if incident.state == "open" else 0)
+
+
+def _update(
+    client: AlarmEngineClient, name: str, action: str, *, by: str | None, text: str, service: str = "", as_json: bool
+) -> None:
+    services = service.split(",") if service else []
+    updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text), services)
+    _print_confirmation(updated, CONFIRMATIONS[action] + (f" {service} in" if service else ""), as_json)
+
+
+def _print_confirmation(incident: dict[str, Any], message: str, as_json: bool) -> None:
+    if as_json:
+        print_json(incident)
+    else:
+        typer.echo(f"{message} {incident['id']} ({incident['state']}, {incident['severity']})")

@@ -1,0 +1,206 @@
+"""The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
+
+A window mutes the pages for its scope, such as ``zone=az1``, but failures during it still count. With ``--exclude`` its
+downtime does not. Where the ledger, the collector's database of request counts, can express the window, the command
+also records an exclusion there.
+"""
+
+import asyncio
+import time
+from pathlib import Path
+from typing import Annotated, Any
+from zoneinfo import ZoneInfo
+
+import typer
+
+from cfa.incidents.recurrence import Repeat
+from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
+from fivenines.commands.display.views import format_recurrence
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.name_checks import AnywayOption, check_scope
+from fivenines.commands.shared.options import (
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.shared.options_operators import (
+    AllOption,
+    ByOption,
+    CfaOption,
+    CommentOption,
+    EndOption,
+    ForOption,
+    ScopeOption,
+    StartOption,
+    escape_invalid_utf8,
+    operator_client,
+    operator_name,
+    parse_scope,
+    parse_time_span,
+    print_ended,
+    print_mutes,
+)
+from fivenines.commands.shared.times import format_time_range
+from fivenines_core.model.time_zones import canonical_time_zone
+
+_COUNTS_EXCLUDED = (
+    "The ledger's counts of probes and requests, and the figures made from them, "
+    "leave out every five-minute interval that the window touches."
+)
+_COUNTS_KEPT = (
+    "Counts of probes and requests stay as they are, and so do the figures of the store and of DynamoDB tables. "
+    "To exclude those, use 'fivenines ledger exclude'."
+)
+
+maintenance = typer.Typer(
+    help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
+    no_args_is_help=True,
+)
+
+
+@maintenance.command()
+def add(
+    scope: ScopeOption = None,
+    lasts: ForOption = None,
+    start: StartOption = None,
+    end: EndOption = None,
+    repeat: Annotated[Repeat | None, typer.Option("--repeat", case_sensitive=False, help="Repeat at the same local time until you expire it.")] = None,
+    time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
+    exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. The command prints what is taken out.")] = False,
+    comment: CommentOption = "",
+    public_message: Annotated[str, typer.Option("--public-message", help="Text for the announcement on the status page. The comment stays private.")] = "",
+    anyway: AnywayOption = False,
+    by: ByOption = None,
+    config: ConfigOption = None, _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:  # fmt: skip
+    """Schedule a maintenance window. Failures that it covers do not page; failures elsewhere page sooner.
+
+    Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works" --public-message "Orders may be slow."
+
+    Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
+    """
+    try:
+        zone = ZoneInfo(canonical_time_zone(time_zone or load_effective_config(config).cfa.time_zone))
+    except ValueError as error:
+        fail(f"--time-zone: {error}")
+    target, client = parse_scope(scope), operator_client(config, cfa)
+    request: dict[str, Any] = {
+        "by": operator_name(by),
+        "scope": target,
+        "comment": escape_invalid_utf8(comment),
+    } | parse_time_span(lasts, start, end, zone)
+    request |= {"public_message": escape_invalid_utf8(public_message)} if public_message else {}
+    request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
+    request |= {"exclude": True} if exclude else {}
+    try:
+        if not anyway:
+            check_scope(target, client, load_effective_config(config))
+        if exclude and not repeat and _fits_ledger(target):
+            request["exclusion"] = _exclude_window(config, request, target)
+        created = client.mute("maintenance", request)
+    except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
+        if request.get("exclusion") is not None:
+            _undo_exclusion(config, request["exclusion"], request["by"])
+        fail(f"fivenines maintenance add: {error}")
+    if as_json:
+        print_json(created)
+    else:
+        _print_window(created, zone)
+
+
+def _print_window(created: dict[str, Any], zone: ZoneInfo) -> None:
+    exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
+    window = created.get("next") or created
+    when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"], zone)
+    typer.echo(f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}")
+    if created.get("exclude"):
+        typer.echo("Downtime within the window and its scope is excluded, to the second.")
+        typer.echo(_COUNTS_EXCLUDED if created["exclusion"] else _COUNTS_KEPT)
+
+
+@maintenance.command("list")
+def list_(
+    everything: AllOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """List current and planned maintenance windows.
+
+    Example: fivenines maintenance list
+    """
+    with exit_on_error("maintenance list"):
+        print_mutes("maintenance", config, cfa, everything=everything, as_json=as_json)
+
+
+@maintenance.command()
+def expire(
+    name: Annotated[str, typer.Argument(metavar="ID", help="The ID shown by 'fivenines maintenance list'.")],
+    by: ByOption = None,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """End a maintenance window now. If it was excluded from the SLA, the exclusion ends too.
+
+    Example: fivenines maintenance expire m-1f2e3d4c
+    """
+    with exit_on_error("maintenance expire", CollectorUnreachable, LedgerRequestFailed):
+        ended = operator_client(config, cfa).expire("maintenance", name, operator_name(by))
+        if ended["exclusion"] is not None:
+            _shorten_exclusion(config, ended, operator_name(by))
+    print_ended(name, ended, as_json=as_json)
+
+
+def _exclude_window(config: Path | None, request: dict[str, Any], scope: dict[str, str]) -> int:
+    """Exclude the maintenance window from the ledger's availability, and return the exclusion's id."""
+    start = float(request.get("starts_at", time.time()))
+    end = float(request["ends_at"]) if "ends_at" in request else start + float(request["for_seconds"])
+    where = _ledger_filter(scope)
+    return _post_exclusion(
+        config, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
+    )
+
+
+def _fits_ledger(scope: dict[str, str]) -> bool:
+    """Return whether a scope is one exact service, zone or host. The ledger has no filter for any other."""
+    return len(scope) == 1 and all(name and set(name).isdisjoint("*?[,") for name in _ledger_filter(scope).values())
+
+
+def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:
+    """Return the ledger filter for a maintenance scope: a service, a zone or one server."""
+    filters: dict[str, str] = {key: scope[key] for key in ("service", "zone") if key in scope}
+    return filters or {"host": scope.get("router") or scope.get("node") or ""}
+
+
+def _post_exclusion(config: Path | None, by: str, reason: str, **fields: Any) -> int:
+    client = LedgerClient.from_config(load_effective_config(config))
+    return int(asyncio.run(client.post("/v1/exclusions", {"who": by, "reason": reason, **fields}))["id"])
+
+
+def _undo_exclusion(config: Path | None, exclusion_id: int, by: str) -> None:
+    try:
+        _post_exclusion(config, by, "the maintenance was not announced after all", undoes=exclusion_id)
+    except (CollectorUnreachable, LedgerRequestFailed) as error:
+        typer.echo(
+            f"exclusion {exclusion_id} is still there: fivenines ledger exclude --undo {exclusion_id} ({error})",
+            err=True,
+        )
+
+
+def _shorten_exclusion(config: Path | None, ended: dict[str, Any], by: str) -> None:
+    """Replace the exclusion of a window that was ended early with one that stops when the window really ended."""
+    _post_exclusion(config, by, f"maintenance {ended['id']} ended early", undoes=ended["exclusion"])
+    if ended["expired_at"] > ended["starts_at"]:
+        reason = ended["comment"] or "maintenance"
+        _post_exclusion(
+            config, by, reason, start=ended["starts_at"], end=ended["expired_at"], where=_ledger_filter(ended["scope"])
+        )

@@ -1,0 +1,51 @@
+"""The command ``fivenines mitigation``: show the alarm engine's automatic responses to incidents (shell)."""
+
+import datetime as dt
+from typing import Any
+
+import typer
+
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
+
+
+def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_json: JsonOption = False) -> None:
+    """Show the automatic actions taken against incidents.
+
+    Lists the decision for each open incident, and all actions, including dry runs.
+
+    Example: fivenines mitigation
+    """
+    cfa = load_effective_config(config).cfa
+    with exit_on_error("mitigation"):
+        response = AlarmEngineClient.from_config(cfa).mitigation()
+    if as_json:
+        return print_json(response)
+    hooks = ", ".join(f"{hook['name']} (for a {hook['on']})" for hook in response["hooks"]) or "none"
+    typer.echo(f"mode {response['mode']}; hooks: {hooks}")
+    for decision in response["decisions"]:
+        typer.echo(f"{decision['incident']}: {decision['reason'].replace('_', ' ')}")
+    for action in response["actions"]:
+        typer.echo(_format_action(action))
+    if not response["actions"]:
+        typer.echo("No actions yet.")
+    return None
+
+
+def _format_action(action: dict[str, Any]) -> str:
+    """Format one action as a line: time, hook, incident and outcome."""
+    began = dt.datetime.fromtimestamp(action["decided_at"], tz=dt.UTC).strftime("%Y-%m-%d %H:%M:%S")
+    if action["dry_run"]:
+        outcome = "dry run"
+    elif action["error"]:
+        outcome = f"failed: {action['error']}"
+    elif action["done_at"] is None:
+        outcome = "begun; whether it was done is not known"
+    else:
+        outcome = "done"
+        if action["recovered_at"] is not None:
+            outcome += f", canaries well {action['recovered_at'] - action['done_at']:.1f} s after it"
+        if action["undone_at"] is not None:
+            outcome += f", taken back after {action['undone_at'] - action['done_at']:.0f} s"
+    return f"{began}  {action['hook']:<16} {action['incident']}  {outcome}"

@@ -1,0 +1,95 @@
+"""The commands ``fivenines notice add|list|end``: tell customers about a problem that has no incident (shell)."""
+
+import time
+from typing import Annotated
+
+import typer
+
+from fivenines.commands.display.views import escape_for_terminal
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
+from fivenines.commands.shared.options_operators import (
+    AllOption,
+    ByOption,
+    CfaOption,
+    escape_invalid_utf8,
+    operator_client,
+    operator_name,
+)
+from fivenines_core.model.formatting import local_time
+
+notice = typer.Typer(
+    help='Post notices on the status page, without an incident.\n\nExample: fivenines notice add "Card payments are delayed."',
+    no_args_is_help=True,
+)
+
+
+@notice.command()
+def add(
+    text: Annotated[str, typer.Argument(metavar="TEXT", help="What customers will read.")],
+    service: Annotated[list[str] | None, typer.Option("--service", help="A service that it is about. Repeat for more. Default: the whole page.")] = None,
+    by: ByOption = None,
+    config: ConfigOption = None, _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:  # fmt: skip
+    """Show a notice on the status page until you end it. It pages nobody and changes no figure.
+
+    Example: fivenines notice add "Card payments are delayed." --service shop
+    """
+    with exit_on_error("notice add"):
+        posted = operator_client(config, cfa).post_notice(operator_name(by), escape_invalid_utf8(text), service or ())
+    published = load_effective_config(config).console.published
+    if service and published and set(service).isdisjoint(published):
+        typer.echo("Warning: the notice is not shown, as console.public_services has none of its services.", err=True)
+    if as_json:
+        print_json(posted)
+    else:
+        typer.echo(f"{posted['id']}: posted; end it with: fivenines notice end {posted['id']}")
+
+
+@notice.command("list")
+def list_(
+    everything: AllOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """List the notices that are posted.
+
+    Example: fivenines notice list
+    """
+    with exit_on_error("notice list"):
+        notices = operator_client(config, cfa).notices(everything=everything)
+    if as_json:
+        print_json(notices)
+        return
+    zone = load_effective_config(config).cfa.time_zone
+    for each in notices:
+        state, about = " (ended)" if each["ended_at"] else "", ", ".join(each["services"]) or "whole page"
+        posted = local_time(each["posted_at"], zone, time.time())
+        typer.echo(escape_for_terminal(f"{each['id']}{state}  {about}  {posted}  {each['author']}: {each['text']}"))
+    if not notices:
+        typer.echo("No notices.")
+
+
+@notice.command()
+def end(
+    name: Annotated[str, typer.Argument(metavar="ID", help="The ID shown by 'fivenines notice list'.")],
+    by: ByOption = None,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """Take a notice off the status page.
+
+    Example: fivenines notice end n-1f2e3d4c
+    """
+    with exit_on_error("notice end"):
+        ended = operator_client(config, cfa).expire("notices", name, operator_name(by))
+    if as_json:
+        print_json(ended)
+    else:
+        typer.echo(f"{name} has ended")

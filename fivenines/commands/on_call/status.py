@@ -1,0 +1,117 @@
+"""The command ``fivenines status``: show the state of all services (shell)."""
+
+import contextlib
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Annotated
+
+import msgspec
+import typer
+from rich.console import Console, Group, RenderableType
+from rich.live import Live
+
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected, first_readable_token
+from fivenines.clients.running import find_running
+from fivenines.commands.display.overview import render_locations, render_overview, render_service_detail
+from fivenines.commands.display.views import render_status
+from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
+from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.fleet import Fleet
+
+ScreenBuilder = Callable[[int], tuple[RenderableType, bool]]
+"""Given the width, returns a screen and whether an incident is open."""
+
+
+def status(
+    service: Annotated[
+        str | None, typer.Argument(metavar="[SERVICE]", help="Show the details of this service.")
+    ] = None,
+    detail: Annotated[
+        bool, typer.Option("--detail", help="Show probe results by zone, and availability over every time window.")
+    ] = False,
+    team: Annotated[str, typer.Option("--team", help="Show only the services of this team.")] = "",
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    once: Annotated[
+        bool, typer.Option("--once", help="Print once and exit. Default when the output is not a terminal.")
+    ] = False,
+    cfa: Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")] = None,
+) -> None:
+    """Show the live status of all services, worst first. Exit status 1 if an incident is open.
+
+    Example: fivenines status --json
+    """
+    if team and (service or detail):
+        fail("fivenines status: --team shows an overview; leave out SERVICE and --detail.")
+    client, regions_screen = _connect(config, cfa)
+    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, team=team)
+    if regions_screen and not (service or detail or team or cfa):
+        build_screen = regions_screen
+    console = Console()
+    try:
+        if as_json:
+            body = client.service(service) if service else client.services(team) if team else client.status()
+            print_json(body if team else body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
+            raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
+        view, is_open = build_screen(console.width)
+        if once or not console.is_terminal:
+            console.print(view)
+            raise typer.Exit(FINDING if is_open else 0)
+        with Live(view, console=console, auto_refresh=False) as live:
+            while True:
+                time.sleep(1.0)
+                live.update(build_screen(console.width)[0], refresh=True)
+    except EngineUnreachable as error:
+        fail(str(error))
+    except RequestRejected as error:
+        fail(f"fivenines status: {error}")
+    except KeyboardInterrupt:
+        raise typer.Exit from None
+
+
+def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, ScreenBuilder | None]:
+    """Return a client for the alarm engine, and the screen of all regions if there are several."""
+    if REGION.get() is None and (running := find_running(path)) and not running.is_demo:
+        return AlarmEngineClient(url or running.url, token=first_readable_token(map(Path, running.token_files))), None
+    from fivenines.commands.shared.options import load_region_configs  # noqa: PLC0415 - slow
+
+    configs = load_region_configs(path)
+    client = AlarmEngineClient.from_config(next(iter(configs.values())).cfa, url)
+    return client, partial(definition_at(RENDER_DEMO_REGIONS), configs) if len(configs) > 1 else None
+
+
+def render_screen(
+    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False, team: str = ""
+) -> tuple[RenderableType, bool]:
+    """Fetch and render one region's status; also return whether an incident is open."""
+    if service:
+        row = client.service(service)
+        return render_service_detail(row, _by_location(client, service), width), bool(row["incidents"])
+    if team:
+        overview = client.services(team)
+        return render_overview(overview, width, fleet=_fleet(client)), bool(overview["incidents_open"])
+    if not detail:
+        with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
+            overview = client.services()
+            screen = render_overview(overview, width, fleet=_fleet(client), figures=_by_location(client))
+            return screen, bool(overview["incidents_open"])
+    engine_status, incidents = client.status_and_incidents()
+    screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client)))
+    return screen, any(incident["state"] == "open" for incident in incidents)
+
+
+def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLocation | None:
+    with contextlib.suppress(RequestRejected):  # an older alarm engine
+        return client.by_location(service)
+    return None
+
+
+def _fleet(client: AlarmEngineClient) -> Fleet | None:
+    with contextlib.suppress(RequestRejected):  # an older alarm engine
+        return client.locations()
+    return None

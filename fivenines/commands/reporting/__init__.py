@@ -1,0 +1,1 @@
+"""Commands that work on recorded results: reports, trends, the ledger and backtests."""

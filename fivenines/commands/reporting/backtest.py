@@ -1,0 +1,225 @@
+"""The command ``fivenines backtest``: replay recorded probe results through the alarm engine (shell).
+
+The replay uses the current alarm settings and, optionally, changed ones (a "policy"). The command then compares the
+pages that each would have sent with the incidents that were really recorded. Recent results are replayed exactly as
+they arrived. Older ones survive only as five-minute counts, from which approximate results are rebuilt.
+"""
+
+import asyncio
+import contextlib
+import sys
+import time
+from collections.abc import AsyncIterator, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated, Any
+
+import aiohttp
+import msgspec
+import typer
+
+from cfa.backtest import WARM_SECONDS, Backtest, BacktestPage, BacktestResult
+from cfa.config import CfaConfig
+from cfa.feeds.port import FeedUnavailable
+from cfa.feeds.rebuilding import EntrySequencer
+from cfa.incidents.incident import Incident
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.reporting.backtest_policy import apply_policy
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.shared.times import parse_time
+from fivenines.config import Config
+from fivenines.config.durations import parse_duration
+from fivenines_core.io.client_tls import collector_tls
+from fivenines_core.io.http_client import http_session
+from fivenines_core.io.text_file import read_text_file
+
+PROGRESS_SECONDS = 2.0
+
+
+def backtest(
+    policy: Annotated[
+        Path | None,
+        typer.Option(
+            "--policy",
+            help="YAML file with changed alarm settings (keys of the cfa section) to compare with the current ones.",
+        ),
+    ] = None,
+    from_: Annotated[
+        str, typer.Option("--from", help="Start: a UTC time like 2026-11-24T12:00:00Z, or how long ago, like 6h.")
+    ] = "6h",
+    to: Annotated[str, typer.Option("--to", help="End, in the same form as --from.")] = "0s",
+    offline: Annotated[
+        bool,
+        typer.Option(
+            "--offline", help="Read collector.data_dir and cfa.data_dir directly; fivenines need not be running."
+        ),
+    ] = False,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Replay recorded results to test alarm settings.
+
+    Shows the pages that the alarm engine would have sent, their delay, missed incidents and false pages. Exit status 1
+    if the settings miss a recorded page, or page without a recorded incident.
+
+    Example: fivenines backtest --policy new.yaml --from 2026-11-24T06:00:00Z --to 2026-11-24T12:00:00Z
+    """
+    settings = load_effective_config(config)
+    now = time.time()
+    since, until = _parse_time_or_age(from_, now), _parse_time_or_age(to, now)
+    if since >= until:
+        fail("fivenines backtest: --from must be before --to")
+    backtests = [Backtest("current", settings.cfa, since=since, until=until)]
+    if policy is not None:
+        backtests.append(Backtest("new", _load_policy(settings.cfa, policy), since=since, until=until))
+    with exit_on_error("backtest", OSError, ValueError, aiohttp.ClientError, FeedUnavailable):
+        recorded = _recorded_incidents(settings, since, until, offline=offline)
+        original_ratio = asyncio.run(_replay(settings, backtests, since, until, offline=offline))
+    results = [run.result(recorded) for run in backtests]
+    if not results[0].entries:
+        fail("fivenines backtest: the ledger has no data for that time")
+    _print_findings(results, since, until, original_ratio, as_json=as_json)
+    if results[-1].missed or results[-1].false_pages:
+        raise typer.Exit(FINDING)
+
+
+def _parse_time_or_age(text: str, now: float) -> float:
+    with contextlib.suppress(ValueError):
+        return now if text == "now" else now - parse_duration(text.removesuffix(" ago"))
+    try:
+        return parse_time(text)
+    except ValueError:
+        fail(f"fivenines backtest: {text!r} is neither a time like 2026-11-24T12:00:00Z nor a duration like 6h")
+
+
+def _load_policy(current: CfaConfig, path: Path) -> CfaConfig:
+    try:
+        return apply_policy(current, read_text_file(path), str(path))
+    except ValueError as error:
+        fail(f"fivenines backtest: {error}")
+
+
+def _recorded_incidents(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:
+    from fivenines.commands.reporting.backtest_sources import read_recorded_incidents  # noqa: PLC0415
+
+    if offline:
+        return read_recorded_incidents(settings.cfa.data_dir, since, until)
+    client = AlarmEngineClient.from_config(settings.cfa)
+    return [Incident.from_json(incident) for incident in client.incidents(since=since)]
+
+
+async def _replay(
+    settings: Config, backtests: Sequence[Backtest], since: float, until: float, *, offline: bool
+) -> float:
+    """Pass every recorded entry to each backtest; return the fraction of entries that did not have to be rebuilt."""
+    from fivenines.commands.reporting.backtest_sources import merge_entries  # noqa: PLC0415
+
+    originals = total = 0
+    last_progress_at = time.monotonic()
+    sequencer = EntrySequencer()
+    async with _open_sources(settings, offline=offline) as sources:
+        async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
+            entry = sequencer.next(source_entry)
+            total, originals = total + 1, originals + is_original
+            for run in backtests:
+                run.ingest(entry)
+            if time.monotonic() - last_progress_at > PROGRESS_SECONDS:
+                last_progress_at = time.monotonic()
+                done = (entry.received_at - since + WARM_SECONDS) / (until - since + WARM_SECONDS)
+                typer.echo(f"  {done:.0%}, {total:,} entries, {_format_time(entry.received_at)}", err=True)
+    return originals / total if total else 0.0
+
+
+@contextlib.asynccontextmanager
+async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any]]:
+    """Yield the sources of recorded results: the data directory if ``offline``, otherwise each running collector."""
+    from cfa.feeds.collector_client import CollectorClient  # noqa: PLC0415
+    from collector.history.retention import open_history  # noqa: PLC0415
+    from collector.ledger.file import database_path  # noqa: PLC0415
+    from fivenines.commands.reporting.backtest_sources import FolderSource, HttpSource  # noqa: PLC0415
+
+    if offline:
+        if not database_path(settings.collector.data_dir).exists():
+            raise OSError(f"{database_path(settings.collector.data_dir)} does not exist: set collector.data_dir")
+        folder_source = FolderSource(settings.collector.data_dir, open_history(settings.collector))
+        try:
+            yield [folder_source]
+        finally:
+            folder_source.close()
+        return
+    cfa = settings.cfa
+    tls = collector_tls(cfa.collector_tls, *cfa.feed_urls)
+    async with contextlib.AsyncExitStack() as stack:
+        session = await stack.enter_async_context(http_session(tls))
+        clients = [CollectorClient(url, cfa.collector_token_file, tls) for url in cfa.feed_urls]
+        for client in clients:
+            stack.push_async_callback(client.close)
+        yield [HttpSource(url, cfa, session, client) for url, client in zip(cfa.feed_urls, clients, strict=True)]
+
+
+# --- printing --------------------------------------------------------------------------------------------------------------------
+
+
+def _print_findings(
+    results: Sequence[BacktestResult], since: float, until: float, original_ratio: float, *, as_json: bool
+) -> None:
+    if as_json:
+        policies = [
+            {**msgspec.to_builtins(result), "missed": [m.incident for m in result.missed]} for result in results
+        ]
+        print_json({"from": since, "to": until, "share_of_entries_kept_whole": original_ratio, "policies": policies})
+        return
+    out = sys.stdout.write
+    out(
+        f"{_format_time(since)} – {_format_time(until)}: {results[0].entries:,} entries, {original_ratio:.0%} of them kept whole"
+    )
+    out("" if original_ratio == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
+    out("\n\n")
+    head = f"{'recorded incident':<46} {'recorded':>9}"
+    out(head + "".join(f" {result.policy:>14}" for result in results) + "\n")
+    for rows in zip(*(result.incidents for result in results), strict=True):
+        first = rows[0]
+        out(f"{first.incident[:46]:<46} {_format_delay(first.recorded_delay_seconds):>9}")
+        out("".join(f" {_format_verdict(row):>14}" for row in rows) + "\n")
+    if not results[0].incidents:
+        out("(none)\n")
+    out("\n")
+    for result in results:
+        out(
+            f"{result.policy}: {len(result.pages)} pages, {len(result.missed)} missed, {len(result.false_pages)} false\n"
+        )
+        for page in result.pages:
+            out(f"  {_format_page(page, is_false=page in result.false_pages)}\n")
+
+
+def _format_verdict(row: Any) -> str:
+    return (
+        _format_delay(row.delay_seconds)
+        if row.verdict == "paged"
+        else "MISSED"
+        if row.verdict == "missed"
+        else "no page"
+    )
+
+
+def _format_delay(value: float | None) -> str:
+    return "no page" if value is None else f"{value:.1f} s"
+
+
+def _format_page(page: BacktestPage, *, is_false: bool) -> str:
+    scope = " ".join(f"{key}={value}" for key, value in page.scope.items())
+    return f"{_format_time(page.at)}  {scope} ({page.side}){'  FALSE: no recorded incident' if is_false else ''}"
+
+
+def _format_time(at: float) -> str:
+    return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,0 +1,290 @@
+"""The commands ``fivenines ledger verify|repair|exclude|availability`` (shell).
+
+The ledger is the collector's database of request counts per five-minute interval. These commands check and repair it,
+exclude time spans from availability, and query the availability of tables.
+
+When an interval's counts change, for example through an exclusion, the ledger adds a new "version" of the interval and
+keeps the old one. A count's "vantage" is its source: a canary, a customer or a server. "Recused" counts come from a
+canary host that failed its own health checks, and are not used.
+"""
+
+import asyncio
+import json
+import time
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
+from fivenines.commands.display.views import escape_for_terminal, format_percent
+from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters
+from fivenines.commands.shared.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.shared.options_operators import escape_invalid_utf8, operator_name
+from fivenines.commands.shared.progress import spinner
+from fivenines.commands.shared.times import format_time_range, parse_duration_option, parse_time_option
+from fivenines.config import Config
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+
+ledger = typer.Typer(
+    help="Verify, query and adjust the recorded request counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
+    no_args_is_help=True,
+)
+
+DataDirOption = Annotated[
+    list[Path] | None,
+    typer.Option(
+        "--data-dir",
+        help="A collector's data directory. Repeat it for every collector to detect missing batches. Default: from the configuration.",
+    ),
+]
+HistoryOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--history",
+        help="Location of the long-term history: s3://BUCKET/PREFIX, file:///PATH or a path. Default: each collector's own.",
+    ),
+]
+
+
+@ledger.callback()
+def _group() -> None:
+    """Group the ledger commands."""
+
+
+@ledger.command("verify")
+def verify_(
+    data_dir: DataDirOption = None,
+    history: HistoryOption = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Check the ledger's integrity: checksums, totals and missing data.
+
+    Exit status 1 if a problem is found; each is listed with its file and row.
+
+    Example: fivenines ledger verify --data-dir .fivenines/collector --json
+    """
+    from collector.verify import verify  # noqa: PLC0415
+
+    settings = load_effective_config(config)
+    collector = settings.collector
+    try:
+        history_stores = [_open_history_store(settings, address) for address in history or ()]
+        if empty := [store.address for store in history_stores if not store.list()]:
+            fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
+        folders = data_dir or ([] if history else [collector.data_dir])
+        ledgers = [(folder, None if history else _collector_history_store(settings, folder)) for folder in folders]
+        with spinner("verifying the ledger"):
+            audit = verify(ledgers, history_stores)
+    except (OSError, ValueError) as error:
+        fail(f"fivenines ledger verify: {error}")
+    if as_json:
+        findings = [
+            {"kind": finding.kind, "place": finding.place, "detail": finding.detail} for finding in audit.findings
+        ]
+        print_json({"whole": not findings, "findings": findings, "checked": dict(audit.checked)})
+    else:
+        for finding in audit.findings:
+            typer.echo(f"{finding.kind}: {finding.place}: {finding.detail}")
+        checked = ", ".join(f"{count:,} {kind}" for kind, count in sorted(audit.checked.items()))
+        typer.echo(f"{'NOT whole' if audit.findings else 'whole'}: {checked}")
+    if audit.findings:
+        raise typer.Exit(FINDING)
+
+
+@ledger.command("repair")
+def repair(
+    data_dir: Annotated[
+        Path | None, typer.Option("--data-dir", help="The collector's data directory. Default: from the configuration.")
+    ] = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Copy what is readable of a damaged ledger into a new file, and say what was lost.
+
+    The damaged file is kept beside the new one. Stop the collector first; a running one repairs its ledger by itself.
+
+    Example: fivenines ledger repair
+    """
+    from fivenines.commands.shared.ledger_offline import repair_offline  # noqa: PLC0415
+
+    try:
+        with spinner("repairing the ledger"):
+            result = repair_offline(data_dir or load_effective_config(config).collector.data_dir)
+    except OSError as error:
+        fail(f"fivenines ledger repair: {error}")
+    if as_json:
+        kept_as, losses = (str(result.kept_as), result.losses) if result else (None, [])
+        print_json({"repaired": result is not None, "damaged_file": kept_as, "may_be_lost": losses})
+    else:
+        typer.echo(result.describe() if result else "the ledger's file is intact; nothing was changed")
+
+
+@ledger.command("exclude")
+def exclude(
+    start: Annotated[str | None, typer.Option("--start", help="A UTC time like 2026-11-24T12:00:00Z; rounded down to five minutes.")] = None,
+    end: Annotated[str | None, typer.Option("--end", help="The end time; rounded up to five minutes.")] = None,
+    zone: Annotated[str | None, typer.Option("--zone", help="Only this zone.")] = None,
+    endpoint: Annotated[str | None, typer.Option("--endpoint", help="Only this endpoint or check.")] = None,
+    host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
+    table: Annotated[str | None, typer.Option("--table", help="Only this table.")] = None,
+    operation: Annotated[str | None, typer.Option("--operation", help="Only this kind of operation.")] = None,
+    vantage: Annotated[str | None, typer.Option("--vantage", help="Only counts from this source: canary, customer or server.")] = None,
+    reason: Annotated[str | None, typer.Option("--reason", help="The reason, saved in the ledger.")] = None,
+    anyway: AnywayOption = False,
+    by: Annotated[str | None, typer.Option("--who", "--by", help="Your name. Default: login name.")] = None,
+    undo: Annotated[int | None, typer.Option("--undo", help="Undo the exclusion with this number.")] = None,
+    list_: Annotated[bool, typer.Option("--list", help="List exclusions.")] = False,
+    as_json: JsonOption = False,
+    config: ConfigOption = None, _region: RegionOption = None,
+) -> None:  # fmt: skip
+    """Exclude a time span from all availability numbers. The data is kept, and every exclusion is recorded.
+
+    Example: fivenines ledger exclude --start 2026-11-24T12:00:00Z --end 2026-11-24T13:00:00Z --zone az1 --reason "power works"
+    """
+    settings = load_effective_config(config)
+    if list_:
+        _list_exclusions(settings, as_json)
+        return
+    if not reason:
+        fail("fivenines ledger exclude: say why with --reason")
+    request: dict[str, Any] = {"reason": escape_invalid_utf8(reason), "who": operator_name(by)}
+    options = {"zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
+    filters = {name: value for name, value in options.items() if value is not None}
+    if undo is not None and not (start or end or filters):
+        request["undoes"], description = undo, f"undoes {undo}"
+    elif start and end and undo is None:
+        start_at, end_at = parse_time_option("--start", start), parse_time_option("--end", end)
+        request |= {"start": start_at, "end": end_at, "where": filters}
+        description = format_time_range(interval_of(start_at), interval_of(end_at - 1e-6) + INTERVAL_SECONDS)
+        try:
+            client = LedgerClient.from_config(settings)
+            check_exclusion_filters({} if anyway else filters, start_at, end_at, client, settings.collector.data_dir)
+        except OSError as error:
+            fail(f"fivenines ledger exclude: {error}")
+    else:
+        fail("fivenines ledger exclude: give either --start and --end, or --undo NUMBER, or --list")
+    exclusion_id = _submit_exclusion(settings, request)
+    if as_json:
+        print_json({"id": exclusion_id})
+    else:
+        effect = "the intervals it touches get a new version within seconds"
+        typer.echo(f"exclusion {exclusion_id}: {description}; {effect}")
+
+
+@ledger.command("availability")
+def availability(
+    table: Annotated[str | None, typer.Option("--table", help="Only this table. Default: all.")] = None,
+    days: Annotated[str, typer.Option("--days", help="Number of days back from now, or a duration like 1w.")] = "30",
+    version: Annotated[
+        int | None,
+        typer.Option("--version", help="Use this version of each five-minute interval. Default: the latest."),
+    ] = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Show a table's availability as measured by canaries, customers and servers.
+
+    Also shows which versions of the five-minute intervals were used. Exit status 1 if nothing was recorded for the
+    table.
+
+    Example: fivenines ledger availability --table orders --days 30
+    """
+    settings = load_effective_config(config)
+    now, lookback = time.time(), parse_duration_option("--days", days, "d")
+    if not INTERVAL_SECONDS <= lookback <= 400 * 86400:
+        fail("--days: give between 5 minutes and 400 days")
+    params = {"start": f"{now - lookback:.0f}", "end": f"{now:.0f}"}
+    params |= {"table": table} if table else {}
+    params |= {"version": str(version)} if version is not None else {}
+    try:
+        with spinner("reading the ledger"):
+            rows = asyncio.run(LedgerClient.from_config(settings).get("/v1/availability", params))
+    except (CollectorUnreachable, LedgerRequestFailed) as error:
+        fail(f"fivenines ledger availability: {error}")
+    if as_json:
+        print_json(rows)
+    for row in () if as_json else rows:
+        ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"], 5)
+        omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
+        versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
+        typer.echo(
+            f"{row['vantage']} {row['level']}s: {ratio} ({row['good']:,} good, {row['bad']:,} bad{omitted}; "
+            f"{row['seen']} of {row['intervals']} intervals seen: {versions or 'none'})"
+        )
+    if not rows:  # scripts must not mistake missing data for an objective that was met
+        fail(f"Nothing was observed of {table or 'any table'} in this time: is that its name?", FINDING)
+
+
+def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
+    """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
+    from fivenines.commands.shared.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
+
+    try:
+        return int(asyncio.run(LedgerClient.from_config(settings).post("/v1/exclusions", request))["id"])
+    except CollectorUnreachable:
+        try:
+            return exclude_offline(settings.collector.data_dir, json.dumps(request).encode(), at=time.time())
+        except (ValueError, OSError) as error:
+            fail(f"fivenines ledger exclude: {error}")
+    except LedgerRequestFailed as error:
+        fail(f"fivenines ledger exclude: {error}")
+
+
+def _list_exclusions(settings: Config, as_json: bool) -> None:
+    from fivenines.commands.shared.ledger_offline import exclusions_offline  # noqa: PLC0415
+
+    try:
+        exclusions = exclusions_offline(settings.collector.data_dir)
+    except OSError as error:
+        fail(f"fivenines ledger exclude: {error}")
+    if as_json:
+        print_json(exclusions)
+        return
+    for exclusion in exclusions:
+        description = (
+            f"undoes {exclusion['undoes']}"
+            if exclusion["undoes"]
+            else f"{_format_time(exclusion['start'])} – {_format_time(exclusion['end'])}"
+        )
+        filters = " ".join(f"{name}={value}" for name, value in exclusion["where"].items()) or "everything"
+        state = "" if exclusion["in_force"] or exclusion["undoes"] else " (undone)"
+        typer.echo(
+            escape_for_terminal(
+                f"{exclusion['id']}{state}: {description}, {filters}: {exclusion['reason']} ({exclusion['who']}, {_format_time(exclusion['made_at'])})"
+            )
+        )
+    if not exclusions:
+        typer.echo("No exclusions.")
+
+
+def _format_time(at: float) -> str:
+    return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def _open_history_store(settings: Config, address: str) -> Any:
+    from collector.history.store import open_store  # noqa: PLC0415
+
+    history = settings.collector.history
+    return open_store(address, endpoint_url=history.endpoint_url, region=history.region)
+
+
+def _collector_history_store(settings: Config, folder: Path) -> Any:
+    """Open the history store of the collector whose data is in ``folder``; return None if history is disabled."""
+    history = settings.collector.history
+    if history.url:
+        return _open_history_store(settings, history.url)
+    return _open_history_store(settings, str(folder / "history")) if history.enabled else None

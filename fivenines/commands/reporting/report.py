@@ -1,0 +1,178 @@
+"""The command ``fivenines report``: write, and optionally send, the availability report of a period (shell)."""
+
+import asyncio
+import tempfile
+import time
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from cfa.config import CfaConfig
+from cfa.config.report import ReportConfig
+from cfa.reports.model import Report
+from cfa.reports.period import SEALED_SECONDS, Period
+from cfa.reports.schedule import period_at
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
+from fivenines.commands.shared.progress import spinner
+from fivenines.config import Config
+from fivenines_core.model.listening import listener_url
+
+WeekOption = Annotated[
+    str | None,
+    typer.Option(
+        "--week",
+        help="A week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16. Default: the last complete week, or month for a monthly report.",
+    ),
+]
+MonthOption = Annotated[str | None, typer.Option("--month", help="A calendar month such as 2026-11.")]
+ChoiceOption = Annotated[
+    str | None,
+    typer.Option("--report", help="A configured report, by its title or its number from 1. Default: the full report."),
+]
+
+
+def report(
+    *,
+    week: WeekOption = None,
+    month: MonthOption = None,
+    choice: ChoiceOption = None,
+    formats: Annotated[
+        list[str] | None,
+        typer.Option("--format", help="One or more of html,pdf,xlsx,csv,json,parquet. Default: html,csv."),
+    ] = None,
+    out: Annotated[
+        Path | None,
+        typer.Option("--out", help="The folder to write to. Default: reports, or reports/REGION with --region."),
+    ] = None,
+    history: Annotated[
+        str | None,
+        typer.Option(
+            "--history",
+            help="Read this long-term history (s3://BUCKET/PREFIX, file:///PATH or a path) instead of a running collector. Leaves out incidents.",
+        ),
+    ] = None,
+    send: Annotated[bool, typer.Option("--send", help="Also send the report now to its recipients.")] = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Write an availability report for a week, a month or a day.
+
+    The report shows how available each service was to its customers.
+
+    Example: fivenines report --format html,csv --out reports
+    """
+    from cfa.reports.files import check_formats  # noqa: PLC0415
+
+    settings = load_effective_config(config)
+    format_names = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
+    try:
+        chosen = _choose_report(settings.cfa, choice, send=send)
+        check_formats(format_names)
+        content = _load_report(settings, chosen, _parse_period(week, month, chosen.time_zone), history)
+    except (ValueError, OSError) as error:
+        fail(f"fivenines report: {error}")
+    _write_files(content, chosen.key, format_names, out or Path("reports", REGION.get() or ""))
+    if send and not asyncio.run(_send(settings, chosen, content)):
+        raise typer.Exit(1)
+
+
+def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportConfig:
+    """Return the report that is meant, or raise ``ValueError``. A limited one is never chosen by default."""
+    if choice is None and not send:
+        return cfa.default_report
+    numbered = {str(number): each for number, each in enumerate(cfa.all_reports, 1)}
+    if choice is None:
+        found = [each for each in cfa.all_reports if each.to and not each.content]
+    else:
+        found = [each for n, each in numbered.items() if choice.casefold() in (n, each.title.casefold() or n)]
+    if send and not any(each.to for each in found or cfa.all_reports):
+        raise ValueError("--send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
+    if len(found) != 1:
+        lines = "".join(
+            f"\n  --report {number}  {each.title or ', '.join(each.only) or 'all services'}, every {each.every}"
+            for number, each in numbered.items()
+        )
+        raise ValueError(f"choose one report:{lines}" if lines else "no report is configured; leave out --report")
+    return found[0]
+
+
+def _parse_period(week: str | None, month: str | None, zone: str) -> Period | None:
+    if month is None:
+        return None if week is None else Period.parse(week, zone)
+    if week is not None:
+        raise ValueError("give either --week or --month")
+    period = Period.parse(month, zone)
+    if period != Period.month_of(period.start, zone):
+        raise ValueError(f"{month!r} is not a month: write it like 2026-11, or use --week")
+    return period
+
+
+def _load_report(settings: Config, chosen: ReportConfig, given: Period | None, history: str | None) -> Report:
+    period = given or period_at(chosen, period_at(chosen, time.time() - SEALED_SECONDS).start - 1)
+    with spinner(f"Reading the ledger for {period.name}"):
+        if history is not None:
+            content = _from_history(settings, history, chosen, period)
+        else:
+            content = _from_engine(settings.cfa, chosen, period)
+    has_results = content.figures or any(total.n for total in content.totals)
+    if given is None and not (has_results or chosen.public) and settings.cfa.inventory.expects_results:
+        fail(_no_results_message(chosen.unit, period, period_at(chosen, time.time())))
+    return content
+
+
+def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period) -> Report:
+    """Fetch a report. A chosen one has its own route: an older engine would ignore a parameter, and tell everything."""
+    from cfa.reports.files import fetch_report  # noqa: PLC0415
+
+    url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
+    path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
+    return asyncio.run(fetch_report(url, period.name, headers, path=path))
+
+
+def _write_files(content: Report, key: str, formats: list[str], out: Path) -> None:
+    from cfa.reports.jobs import save_files  # noqa: PLC0415
+    from cfa.reports.layout import counted_until, one_line_summary  # noqa: PLC0415
+
+    try:
+        with spinner(f"Writing {', '.join(formats)}"):
+            names = save_files(content, key, formats, out.expanduser())
+    except OSError as error:
+        fail(f"fivenines report: {out} cannot be written ({error.strerror}): name another folder with --out")
+    typer.echo(f"{content.span}{': provisional' if content.provisional else ''}{counted_until(content)}", err=True)
+    typer.echo(one_line_summary(content), err=True)
+    for name in names:
+        typer.echo(out.expanduser() / name)
+
+
+async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool:
+    """Send the report and return True if every recipient got it. The scheduled delivery is not affected."""
+    from cfa.reports.jobs import save_edition  # noqa: PLC0415
+    from cfa.reports.receivers import deliver, list_receivers  # noqa: PLC0415
+
+    errors: dict[str, Exception | None] = {}
+    with tempfile.TemporaryDirectory() as folder, spinner("Sending"):
+        edition = save_edition(chosen, content, Path(folder))
+        for receiver, names in list_receivers(settings.cfa, chosen):
+            errors |= dict.fromkeys(names) | await deliver(edition, Path(folder), receiver, names, time.time())
+    for name, error in errors.items():
+        typer.echo(f"Sent to {name}" if error is None else f"Not sent to {name}: {error}", err=True)
+    return not any(errors.values())
+
+
+def _no_results_message(unit: str, last: Period, current: Period) -> str:
+    return (
+        f"fivenines report: the last complete {unit}, {last}, has no results.\n"
+        f"The running {unit} so far: fivenines report --{unit} {current.name}\n"
+        "(five-minute intervals are in it as soon as they are over, and final 10 to 15 minutes later)"
+    )
+
+
+def _from_history(settings: Config, address: str, chosen: ReportConfig, period: Period) -> Report:
+    from collector.history.store import open_store  # noqa: PLC0415
+    from fivenines.commands.reporting.history_report import build_history_report  # noqa: PLC0415
+
+    history = settings.collector.history
+    store = open_store(address, endpoint_url=history.endpoint_url, region=history.region)
+    return asyncio.run(build_history_report(settings.cfa, store, chosen, period))

@@ -1,0 +1,137 @@
+"""The command ``fivenines trends``: show how the services have done over the last weeks (shell)."""
+
+import asyncio
+import contextlib
+import dataclasses
+import difflib
+import gc
+import json
+import os
+import time
+from collections.abc import Callable, Iterator
+from typing import Annotated
+
+import msgspec
+import typer
+from rich.console import Console
+
+from cfa.reports.period import Period
+from cfa.reports.trend_model import DEFAULT_WEEKS, Trends
+from fivenines.commands.display.views import escape_for_terminal
+from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config
+from fivenines.commands.shared.progress import progress_bar
+from fivenines.config import Config
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+
+MAX_WEEKS = 520
+MAX_NAMES = 8
+
+
+@contextlib.contextmanager
+def _rare_garbage_collection() -> Iterator[None]:
+    """Keep Python from scanning a year's incidents and outages again and again while they are loaded."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(50_000)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
+
+
+@_rare_garbage_collection()
+def trends(
+    service: Annotated[
+        str | None, typer.Argument(help="Show this service in detail. Default: an overview of all.")
+    ] = None,
+    weeks: Annotated[
+        int, typer.Option("--weeks", min=1, max=MAX_WEEKS, help="The number of weeks to show.")
+    ] = DEFAULT_WEEKS,
+    until: Annotated[
+        str | None,
+        typer.Option(
+            "--until", help="End with this week (2026-W47), month (2026-11) or day (2026-11-16). Default: now."
+        ),
+    ] = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+) -> None:
+    """Show how each service has done week by week, and what to change.
+
+    It shows uptime by week, the hours in which a service fails, blips and their cost, the times to acknowledge and
+    to recover, when the error budget runs out, and the page_after that would have spared the useless pages of the last
+    30 days. It works whether `fivenines up` is running or not.
+
+    Example: fivenines trends
+
+    Example: fivenines trends shop --weeks 52
+
+    Example: fivenines trends --until 2026-11 --json
+    """
+    # pyarrow's own allocator would hold on to freed memory in every thread. It reads this when it is loaded.
+    os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
+    from fivenines.commands.display.trend_views import render_trends  # noqa: PLC0415 -- loads the report's modules
+
+    settings = load_effective_config(config)
+    try:
+        with progress_bar("Reading the ledger") as progress:
+            result = asyncio.run(_compute(settings, _end_of(until, settings), weeks, progress))
+    except (ValueError, OSError) as error:
+        fail(f"fivenines trends: {error}")
+    if service is not None:
+        result = _select(result, service, settings)
+    if as_json:
+        typer.echo(msgspec.json.format(json.dumps(msgspec.to_builtins(result))))  # json.dumps is slow to indent
+        return
+    console = Console(highlight=False)
+    measured = {name for name, configured in settings.cfa.inventory.services.items() if configured.is_measured}
+    silent = [] if service else sorted(measured - {trend.service for trend in result.services})
+    for line in render_trends(result, silent, min(console.width, 100)):
+        console.print(line, soft_wrap=True)
+
+
+def _end_of(until: str | None, settings: Config) -> int:
+    """Return the end of the last interval to count. The running one counts too, so that a new service shows at once."""
+    now = interval_of(time.time()) + INTERVAL_SECONDS
+    return now if until is None else min(now, Period.parse(until, settings.cfa.report_zone).end)
+
+
+async def _compute(settings: Config, until: int, weeks: int, progress: Callable[[float], None]) -> Trends:
+    from cfa.reports.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
+    from cfa.reports.trend_counts import TrendCounts  # noqa: PLC0415
+    from cfa.reports.trends import build_trends  # noqa: PLC0415
+    from cfa.services.book import UptimeRecord  # noqa: PLC0415
+    from fivenines.clients.records import Records  # noqa: PLC0415
+    from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415
+
+    records, counts = Records.of(settings), TrendCounts(until, weeks, settings.cfa.report_zone)
+    now = time.time()
+    try:
+        record = await records.read_record(counts.since, now)
+    except OSError as error:
+        record = UptimeRecord()
+        typer.echo(f"fivenines trends: uptime is estimated: {error}", err=True)
+    reading = asyncio.create_task(records.read_incidents(counts.since, until, titled=False))
+    try:
+        book = await fill_counts(records, counts, record, now, progress)
+    finally:
+        await asyncio.gather(reading, return_exceptions=True)
+    try:
+        incidents = reading.result()
+    except OSError as error:
+        incidents = None
+        typer.echo(f"fivenines trends: without blips and pages: {error}", err=True)
+    return build_trends(counts, incidents, settings.cfa.inventory, ReportTerms.of(settings.cfa).objective_of, book=book)
+
+
+def _select(result: Trends, name: str, settings: Config) -> Trends:
+    """Keep only the service with this name, or else with this title."""
+    chosen = [trend for trend in result.services if trend.service == name] or [
+        trend for trend in result.services if name.casefold() in (trend.service.casefold(), trend.title.casefold())
+    ]
+    known = sorted({*settings.cfa.inventory.services, *(trend.service for trend in result.services)})
+    if not chosen and name not in known:
+        similar = difflib.get_close_matches(name, known) or known[:MAX_NAMES]
+        hint = f" Try {', '.join(similar)}." if similar else ""
+        fail(escape_for_terminal(f"fivenines trends: no service '{name}'.{hint}"))
+    return dataclasses.replace(result, services=tuple(chosen[:1]), response=chosen[0].response if chosen else None)

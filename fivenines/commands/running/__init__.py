@@ -1,0 +1,1 @@
+"""Commands that start monitoring: ``up``, ``watch``, ``join`` and the single components."""

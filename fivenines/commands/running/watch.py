@@ -1,0 +1,258 @@
+"""The command ``fivenines watch URL``: test URLs, add them to the configuration file and start monitoring (shell)."""
+
+import asyncio
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from canary.kinds.kind import Kind
+from fivenines.commands.checking.check_results import CheckResult, format_steps
+from fivenines.commands.running.up import up
+from fivenines.commands.running.watch_targets import TIMEOUT, Target, configured_timeout, try_urls
+from fivenines.commands.shared.options import FINDING, fail, load_config_or_exit
+from fivenines.commands.shared.progress import spinner
+from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
+from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_to_config
+from fivenines.config.durations import parse_seconds
+from fivenines.config.ratios import parse_objective
+from fivenines.config.typed_url import holds_password
+from fivenines.embedded.resolved import FOR_COMMANDS
+from fivenines_core.io.default_paths import DEFAULT_FILES
+from fivenines_core.io.optional_output import make_output_optional
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.versions import header_text, version_text
+
+NotifyOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--notify",
+        metavar="WHERE",
+        help="Where to send alerts: webhook:URL, slack:FILE (a file containing the webhook's URL), mailto:ADDRESS or alertmanager:URL. Repeatable.",
+    ),
+]
+PageAfterOption = Annotated[
+    str | None,
+    typer.Option(
+        "--page-after",
+        metavar="DURATION",
+        help="How long the service must be down before it pages, such as 2m. Default: follows from the objective.",
+    ),
+]
+ObjectiveOption = Annotated[
+    str | None,
+    typer.Option("--objective", metavar="PERCENT", help="The availability target, such as 99.9. Default: 99.99."),
+]
+CaFileOption = Annotated[
+    Path | None,
+    typer.Option("--ca-file", help="The CA file that verifies the URLs' certificates. Default: the system's CAs."),
+]
+VersionHeaderOption = Annotated[
+    str | None,
+    typer.Option(
+        "--version-header", help="The response header that holds the service's version, for 'fivenines gate'."
+    ),
+]
+
+
+def watch(
+    urls: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="URL",
+            help="URLs that show whether the service works: https://, tcp://, icmp://, postgres:// and so on.",
+        ),
+    ],
+    name: Annotated[str | None, typer.Option("--name", help="The service's name. Default: the host name.")] = None,
+    notify: NotifyOption = None,
+    page_after: PageAfterOption = None,
+    objective: ObjectiveOption = None,
+    version_header: VersionHeaderOption = None,
+    ca_file: CaFileOption = None,
+    mail_server: Annotated[
+        str | None, typer.Option("--mail-server", help="The SMTP server for mailto, as HOST[:PORT].")
+    ] = None,
+    config: Annotated[
+        Path | None, typer.Option("--config", "-c", help="The file to write. Default: fivenines.yaml.")
+    ] = None,
+    anyway: Annotated[bool, typer.Option("--anyway", help="Add the URLs even if they fail now.")] = False,
+    start: Annotated[bool, typer.Option("--start/--no-start", help="Start monitoring, or only write the file.")] = True,
+) -> None:
+    """Add URLs to fivenines.yaml and start monitoring them.
+
+    Each URL is probed once first, and the result is shown. If a URL fails, nothing is written and the exit status is
+    1. A redirect is followed. A URL may hold ${NAME}, in single quotes. Ctrl-C stops the monitoring.
+
+    Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
+    """
+    if start:
+        make_output_optional()
+    config = config or default_file() or DEFAULT_FILES[0]
+    loaded = load_config_or_exit(config) if config.exists() else Config()
+    try:
+        notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
+        options = _parse_service_options(page_after, objective)
+        with spinner("waiting for the first responses"):
+            targets = asyncio.run(try_urls(urls, name, loaded, ca_file and ca_file.expanduser()))
+    except ValueError as error:
+        fail(f"fivenines watch: {without_secrets(str(error), anywhere=True)}")
+    for target in targets:
+        _print_target(target, version_header)
+    if not anyway and not all(target.result.passed for target in targets):
+        fail("Nothing is written. Fix the URL, or add --anyway to monitor it as it is.", FINDING)
+    _write_targets(config, loaded, targets, notify_entries, options, version_header, ca_file)
+    if start:
+        up(config)
+
+
+def _write_targets(
+    path: Path,
+    config: Config,
+    targets: list[Target],
+    notify: list[dict[str, Any]],
+    options: dict[str, str],
+    version_header: str | None,
+    ca_file: Path | None,
+) -> None:
+    checks, services = _new_checks(targets, config, version_header, ca_file)
+    settings = _service_settings(services, checks, options, config)
+    _refuse_included_services([*checks, *filter(settings.get, settings)], config, path)
+    has_password = any(holds_password(target.url) for target in targets)
+    _update_config_file(path, checks, notify, settings, is_private=has_password)
+    if has_password:
+        typer.echo(f"{path} holds a password. To keep it out, write ${{NAME}} in its place and set that variable.")
+
+
+def _parse_service_options(page_after: str | None, objective: str | None) -> dict[str, str]:
+    """Return the options as settings of a service, with their units; raise ``ValueError`` if one is invalid."""
+    settings = {}
+    if objective is not None:
+        settings["objective"] = f"{parse_objective(objective) * 100:.12g} %"
+    if page_after is not None:
+        parse_seconds(page_after)
+        typed = page_after.strip()
+        settings["page_after"] = f"{typed}s" if typed[-1].isdigit() else typed
+    return settings
+
+
+def _service_settings(
+    services: list[str], checks: dict[str, list[Check]], options: dict[str, str], config: Config
+) -> ServiceSettings:
+    """Return the settings to write on each service: the options, and the timeout if the service is new."""
+    settings = {}
+    for service in services:
+        if service in config.services:
+            settings[service] = options
+        elif service in checks:
+            settings[service] = options | ({} if configured_timeout(config, service) else {"within": TIMEOUT})
+        elif options:
+            fail(f"Nothing is written: {service} is in canary.checks. Use cfa.alerts and cfa.objectives for it.")
+    return settings
+
+
+def _print_target(target: Target, version_header: str | None) -> None:
+    result = target.result
+    if target.redirect and not result.passed:
+        typer.echo("\n".join([*format_steps(target.redirect), "With follow: true:"]))
+    typer.echo("\n".join(format_steps(result)))
+    if target.redirect and result.passed:
+        typer.echo("  It redirects, so its check gets follow: true. Make sure that it does not end at a login page.")
+    if version_header and result.trace.status:
+        typer.echo(_describe_version(result, version_header))
+
+
+def _describe_version(result: CheckResult, header: str) -> str:
+    headers = result.trace.headers
+    if version := version_text(header_text(headers.get(header.strip(": ").lower(), ""))):
+        return f"  version {version}"
+    return f"  no version: the response has no header {header}, only {', '.join(sorted(headers))}"
+
+
+def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
+    """Convert a ``--notify`` value to an entry of the ``notify`` section; raise ``ValueError`` if it is invalid."""
+    kind, _, address = text.partition(":")
+    match kind:
+        case "webhook" | "alertmanager" if address:
+            return {kind: address}
+        case "slack" if Path(address).is_file():
+            return {"slack": {"url_file": address}}
+        case "slack":
+            raise ValueError(f"{text}: write the address of Slack's webhook to a file, and name the file: slack:FILE")
+        case "mailto" if mail_server:
+            return {"mail": {"to": [address], "server": mail_server}}
+        case "mailto":
+            raise ValueError(f"{text}: name the mail server too: --mail-server HOST")
+    raise ValueError(f"{text}: write webhook:URL, slack:FILE, mailto:ADDRESS or alertmanager:URL")
+
+
+def _new_checks(
+    targets: list[Target], config: Config, version_header: str | None, ca_file: Path | None
+) -> tuple[dict[str, list[Check]], list[str]]:
+    """Return checks for the URLs that are not monitored yet, by service name, and the services of all the URLs."""
+    known: list[tuple[str, Kind]] = [(check.service or check.name, check) for check in config.canary.checks]
+    by_service: dict[str, list[Check]] = {}
+    services = []
+    for target in targets:
+        check = target.result.check
+        service, existing = next((entry for entry in known if target.is_probed_by(entry[1])), (target.service, None))
+        uses_ca_file = ca_file and getattr(check, "ca_file", None) == ca_file.expanduser()
+        if existing is None:
+            known.append((service, check))
+            extras: dict[str, Any] = {"follow": True} if target.redirect else {}
+            if version_header and hasattr(check, "version_header"):
+                extras["version_header"] = version_header
+            if uses_ca_file:
+                extras["ca_file"] = str(ca_file)
+            if service in config.services and not configured_timeout(config, service):
+                extras["within"] = TIMEOUT  # on the service, it would change the checks that are there already
+            key = "get" if target.url.startswith("http") else "url"
+            by_service.setdefault(service, []).append({key: target.url, **extras} if extras else target.url)
+        else:
+            typer.echo(f"{check.target} is already monitored, as {service}.")
+            if target.redirect and not getattr(existing, "follow", None):
+                typer.echo("To follow its redirect, add follow: true to its check.")
+            if uses_ca_file and getattr(existing, "ca_file", None) != ca_file:
+                typer.echo(f"To trust this CA, add ca_file: {ca_file} to its check.")
+            if version_header and not getattr(existing, "version_header", True):
+                typer.echo(f"To read its version, write its check as {{get: URL, version_header: {version_header}}}.")
+        services.append(service)
+    return by_service, services
+
+
+def _refuse_included_services(services: list[str], config: Config, path: Path) -> None:
+    for service in services:
+        node = config.origin.tree.get("services", service)
+        if node and node.file != str(path):
+            fail(f"Nothing is written: {service} is defined in {node.file}. Edit that file, or choose another --name.")
+
+
+def _update_config_file(
+    path: Path,
+    services: dict[str, list[Check]],
+    notify: list[dict[str, Any]],
+    settings: ServiceSettings,
+    *,
+    is_private: bool,
+) -> None:
+    """Add the services and notification entries to the file, provided that the result is a valid configuration."""
+    try:
+        text = read_config_text(path) if path.exists() else ""
+        result = add_to_config(text, services, notify, settings)
+        parse(result, str(path), FOR_COMMANDS)
+    except NotEditable as error:
+        lines = add_to_config("", services, notify, settings)
+        shown = without_secrets(lines) if is_private else lines
+        fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{shown}")
+    except ConfigError as error:
+        fail(f"Nothing is written, because this would be wrong:\n{error}")
+    if result == text:
+        return
+    try:
+        if is_private and not path.exists():
+            path.touch(mode=0o600)
+        path.write_bytes(result.encode())
+    except OSError as error:
+        fail(f"{path}: {error.strerror}. Name another file with --config")
+    changed = [f"{key} of {name}" for name, values in settings.items() if name not in services for key in values]
+    added = [*services, *changed, *(kind for entry in notify for kind in entry)]
+    typer.echo(f"{path}: {'added' if text else 'written'}, {', '.join(added)}.")

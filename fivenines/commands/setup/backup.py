@@ -1,0 +1,253 @@
+"""The commands ``fivenines backup`` and ``fivenines restore`` (shell)."""
+
+import contextlib
+import os
+import tempfile
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from collector.gateway.folder import GatewayFolder
+from fivenines.backup.create import create_backup
+from fivenines.backup.layout import Layout, find_config_files, find_layout
+from fivenines.backup.manifest import GATEWAY, STATE, BackupError, InvalidArchive
+from fivenines.backup.restore import restore_state, stopped
+from fivenines.backup.restore_config import plan_config, write_files
+from fivenines.backup.scratch import format_size, scratch_folder
+from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
+from fivenines.backup.verify import Verified, unpack_and_verify
+from fivenines.commands.shared.options import ConfigOption, StateDirOption, load_config_or_exit, print_warnings
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines.commands.shared.progress import progress_bar, spinner
+from fivenines.config import Config, ConfigError, default_file, load
+from fivenines.config.backup import BackupConfig, checked_location
+from fivenines.config.origin import Purpose
+from fivenines.embedded.config_files import destination_problems
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_settings, saved_variables
+from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
+from fivenines_core.model.listening import ListenAddress
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.plain_text import one_line
+
+_FOR_SCHEDULE = Purpose(("backup",), saved_variables)
+
+FileArgument = Annotated[
+    str | None,
+    typer.Argument(metavar="[FILE]", help="A file, a folder or an s3:// URL. Default: backup.to.", show_default=False),
+]
+EndpointOption = Annotated[
+    str | None, typer.Option("--endpoint-url", help="The S3 endpoint of a bucket that is not at AWS.")
+]
+BucketRegionOption = Annotated[str | None, typer.Option("--region", help="The bucket's region. Default: looked up.")]
+
+
+def backup(
+    file: FileArgument = None,
+    verify: Annotated[bool, typer.Option("--verify", help="Only check an existing backup.")] = False,
+    endpoint_url: EndpointOption = None,
+    region: BucketRegionOption = None,
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Save the state and the configuration in one verified archive, also while fivenines runs.
+
+    The archive holds secrets. In a folder it gets a generated name. Exit status 1 if the ledger has faults, or if
+    --verify finds the archive damaged.
+
+    Example: fivenines backup /var/backups/fivenines.tar.gz
+
+    Example: fivenines backup --verify s3://backups/fivenines/
+    """
+    with _explaining_errors("backup"):
+        if verify:
+            storage, name = _open(file, _configured_schedule(config), endpoint_url, region)
+            with _unpacked(storage, name, Path(tempfile.gettempdir())) as (address, _, verified):
+                result = _describe(address, verified)
+            summary = f"{address} is intact: {_contents(verified)}."
+        else:
+            loaded = load_config_or_exit(config, state_dir, FOR_COMMANDS if file else _FOR_SCHEDULE)
+            storage, name = _open(file, loaded.backup, endpoint_url, region)
+            layout = find_layout(loaded, run_by_up=state_dir is not None or (loaded.state_dir / RESOLVED).exists())
+            created = create_backup(layout, find_config_files(loaded), storage, name, steps=progress_bar)
+            address, verified = storage.address(created.name), created.verified
+            result = _describe(address, verified) | {"archive_bytes": created.size}
+            summary = f"Wrote and verified {address} ({format_size(created.size)}). It holds secrets: keep it private."
+    _report(result, [summary], as_json=as_json)
+    if verified.findings:
+        raise typer.Exit(FINDING)
+
+
+def restore(
+    file: FileArgument = None,
+    force: Annotated[bool, typer.Option("--force", help="Set existing state aside, and restore.")] = False,
+    endpoint_url: EndpointOption = None,
+    region: BucketRegionOption = None,
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Verify a backup and restore it here. fivenines must be stopped.
+
+    From a folder, the newest backup is taken. An existing configuration file is never replaced. Exit status 1 if the
+    archive is damaged.
+
+    Example: fivenines restore /var/backups/fivenines.tar.gz
+
+    Example: fivenines restore s3://backups/fivenines/ --force
+    """
+    with _explaining_errors("restore"):
+        storage, name = _open(file, _configured_schedule(config), endpoint_url, region)
+        parent = _restore_scratch_parent(config, state_dir)
+        with _unpacked(storage, name, parent) as (address, unpacked, verified), spinner("restoring"):
+            layout, set_aside, notes, roles = _restore(unpacked, verified, config, state_dir, force=force)
+    lines = [f"Restored {address} to {layout.state_dir}: {_contents(verified)}."]
+    lines += [f"The former state is in {set_aside}; delete it once all is well."] if set_aside else []
+    if roles:
+        lines += [
+            f"Users brought back: {', '.join(f'{one_line(user)} ({role})' for user, role in roles.items())}.",
+            "All sessions and links have ended. Send new links with: fivenines users add NAME",
+            "Remove anyone who has left with: fivenines users remove NAME",
+        ]
+    given = {"--config": config, "--state-dir": state_dir, "--listen": _former_listen_option(layout)}
+    options = "".join(f" {name} {value}" for name, value in given.items() if value)
+    lines += [f"Make sure that the original is stopped, then run: fivenines up{options}"] if layout.run_by_up else []
+    result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": set_aside, "notes": notes}
+    result["users"] = [{"name": user, "role": role} for user, role in roles.items()]
+    _report(result, lines, as_json=as_json)
+
+
+def _restore(
+    unpacked: Path, verified: Verified, path: Path | None, state_dir: Path | None, *, force: bool
+) -> tuple[Layout, Path | None, list[str], dict[str, str]]:
+    """Restore the missing configuration files first, because they say where the state belongs."""
+    manifest = verified.manifest
+    main = path or default_file() or DEFAULT_FILES[0]
+    plan = plan_config(manifest, unpacked, main)
+    try:
+        write_files(plan.missing)
+        purpose = Purpose((), lambda _: saved_variables(unpacked / STATE))
+        config = (load(main, purpose) if main.exists() else Config()).with_state_dir(state_dir)
+    except ConfigError as error:
+        write_files(plan.differing)
+        lines = ["the configuration cannot be read, so no state was restored; fix it and try again.", str(error)]
+        raise BackupError("\n".join([*lines, *plan.notes])) from error
+    layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
+    try:
+        with stopped(layout):
+            set_aside, roles = restore_state(unpacked, layout, force=force)
+    except BackupError:
+        for created in plan.missing:
+            created.unlink()
+        raise
+    write_files(plan.differing)
+    return layout, set_aside, [*plan.notes, *_missing_here(config)], roles
+
+
+def _former_listen_option(layout: Layout) -> ListenAddress | None:
+    """Return the address at which locations joined, unless the configuration names it."""
+    is_configured = saved_settings(layout.state_dir).get("gateway", {}).get("listen")
+    return None if is_configured else GatewayFolder(layout.folders[GATEWAY]).last_address()
+
+
+def _missing_here(config: Config) -> Iterator[str]:
+    """Yield what the restored configuration needs and this machine lacks. No check is run, and nothing is sent."""
+    yield from (f"a destination cannot be used: {problem}" for problem in destination_problems(config))
+    yield from config.origin.unset
+    if names := sorted(config.origin.variables.keys() - os.environ.keys()):
+        yield f"set these variables before you start fivenines: {', '.join(names)}"
+
+
+def _configured(path: Path | None) -> Config | None:
+    """Return the configuration here if it is valid; checking or restoring a backup needs none."""
+    try:
+        return load(path, _FOR_SCHEDULE)
+    except ConfigError:
+        return None
+
+
+def _configured_schedule(path: Path | None) -> BackupConfig | None:
+    config = _configured(path)
+    return config.backup if config else None
+
+
+def _restore_scratch_parent(path: Path | None, state_dir: Path | None) -> Path:
+    """Return the nearest existing folder on the state's disk, from where files can be renamed into place."""
+    config = _configured(path)
+    folder = (state_dir or (config.state_dir if config else DEFAULT_STATE_DIR)).absolute()
+    return next(parent for parent in (folder, *folder.parents) if parent.exists())
+
+
+def _open(
+    file: str | None, schedule: BackupConfig | None, endpoint_url: str | None, region: str | None
+) -> tuple[Storage, str | None]:
+    """Return the storage and the file's name in it. The schedule's endpoint and region apply to its own bucket."""
+    if file is not None:
+        folder, name = split_location(checked_location(file))
+    elif schedule:
+        folder, name = schedule.to, None
+    else:
+        raise BackupError("name a file, a folder or an s3:// URL, or set backup.to in fivenines.yaml")
+    if schedule and folder.split("/")[:3] == schedule.to.split("/")[:3]:
+        endpoint_url, region = endpoint_url or schedule.endpoint_url, region or schedule.region
+    return open_storage(folder, endpoint_url, region), name
+
+
+@contextlib.contextmanager
+def _unpacked(storage: Storage, name: str | None, parent: Path) -> Iterator[tuple[str, Path, Verified]]:
+    """Yield the backup's address, the temporary folder with its files, and the result of its verification."""
+    name = name or find_newest(storage)
+    address = storage.address(name)
+    with scratch_folder(parent) as scratch:
+        try:
+            with spinner("downloading the archive"):
+                archive = storage.fetch(name, scratch)
+            verified = unpack_and_verify(archive, scratch / "files", progress_bar)
+        except FileNotFoundError as error:
+            raise BackupError(f"{address} does not exist") from error
+        except InvalidArchive as error:
+            raise InvalidArchive(f"{address} cannot be used: {one_line(str(error))}") from error
+        yield address, scratch / "files", verified
+
+
+@contextlib.contextmanager
+def _explaining_errors(command: str) -> Iterator[None]:
+    try:
+        yield
+    except InvalidArchive as error:
+        fail(f"fivenines {command}: {error}", FINDING)
+    except (BackupError, OSError, ValueError) as error:
+        message = f"{error.filename}: {error.strerror}" if isinstance(error, OSError) and error.filename else str(error)
+        fail(f"fivenines {command}: {without_secrets(message)}")
+
+
+def _contents(verified: Verified) -> str:
+    manifest = verified.manifest
+    taken = datetime.fromtimestamp(manifest.created_at, UTC)
+    return f"{len(manifest.files):,} files, {format_size(manifest.size)}, taken {taken:%Y-%m-%d %H:%M:%S} UTC"
+
+
+def _describe(address: str, verified: Verified) -> dict[str, Any]:
+    manifest = verified.manifest
+    return {
+        "file": address,
+        "created_at": manifest.created_at,
+        "release": manifest.release,
+        "files": len(manifest.files),
+        "unpacked_bytes": manifest.size,
+        "left_out": manifest.left_out,
+        "findings": verified.findings,
+    }
+
+
+def _report(result: dict[str, Any], lines: list[str], *, as_json: bool) -> None:
+    warnings = [f"not in the backup: {note}" for note in result["left_out"]]
+    warnings += [f"the ledger has a fault: {finding}" for finding in result["findings"]]
+    print_warnings(map(one_line, [*warnings, *result.get("notes", ())]))
+    if as_json:
+        print_json(result)
+    else:
+        typer.echo("\n".join(lines))

@@ -1,0 +1,192 @@
+"""The commands ``fivenines locations``, ``locations add`` and ``locations remove`` (shell)."""
+
+import contextlib
+import secrets
+import shlex
+import time
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from collector.gateway.certificate import Certificate
+from collector.gateway.folder import write_private
+from collector.gateway.registry import Registry, name_problem
+from fivenines.clients.running import find_running
+from fivenines.commands.setup.location_list import list_locations
+from fivenines.commands.shared.options import (
+    ConfigOption,
+    JsonOption,
+    StateDirOption,
+    fail,
+    load_instance_config,
+    print_json,
+    print_warnings,
+    public_url,
+)
+from fivenines.commands.shared.options_operators import CfaOption
+from fivenines.config import Config, ConfigError, default_file, load
+from fivenines.config.services import OWN_LOCATION
+from fivenines.embedded.resolved import FOR_COMMANDS
+from fivenines_core.model.join_token import JoinToken
+
+SECRET_BYTES = 24
+
+app = typer.Typer()
+NameArgument = Annotated[str, typer.Argument(metavar="NAME", help="The location's name, such as az1 or frankfurt.")]
+
+
+@app.callback(invoke_without_command=True)
+def locations(
+    context: typer.Context,
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """List, add or remove the locations that probe your services.
+
+    The list shows when each was last seen, what it runs, and its problems. Exit status 1 if a location is not healthy
+    or a check runs nowhere; 2 if the alarm engine cannot be reached.
+
+    Example: fivenines locations
+    """
+    if context.invoked_subcommand is None:
+        list_locations(load_instance_config(config, state_dir), cfa, as_json=as_json)
+    elif config or state_dir or as_json or cfa:
+        fail(f"Write the options after the command: fivenines locations {context.invoked_subcommand} NAME --OPTION")
+
+
+@app.command()
+def add(
+    name: NameArgument,
+    replace: Annotated[
+        bool, typer.Option("--replace", help="If the location exists, revoke its token and issue a new one.")
+    ] = False,
+    token_only: Annotated[bool, typer.Option("--token-only", help="Print only the token.")] = False,
+    token_file: Annotated[
+        Path | None,
+        typer.Option("--token-file", help="Write the token to this file. Nothing changes if it holds the valid one."),
+    ] = None,
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Add a location, and print the command with which its canaries join.
+
+    The token is shown only once. A running centre applies the change at once.
+
+    Example: fivenines locations add az1
+    """
+    if token_only and as_json:
+        fail("Use either --token-only or --json.")
+    loaded = _load_centre(config, state_dir)
+    try:
+        token = _register(loaded, name, token_file, replace=replace)
+    except OSError as error:
+        fail(f"fivenines locations add: {error}")
+    folder, settings = loaded.gateway_folder, loaded.gateway
+    last_address = folder.last_address() if folder.is_listening() or not settings.listen else None
+    address = last_address or settings.address
+    url = public_url(settings, address)
+    if as_json:
+        print_json({"name": name, "url": url, "token": token.text})
+    elif token_only:
+        typer.echo(token.text)
+    else:
+        option = f"--token-file {shlex.quote(str(token_file))}" if token_file else f"--token {token.text}"
+        typer.echo(f"Run this in an empty folder on each machine of {name}:\n", err=True)
+        typer.echo(f"fivenines join {shlex.quote(url)} {option}")
+        typer.echo("" if token_file else "\nThe token is secret, and is not shown again.", err=True)
+        if settings.url is None and address.is_wildcard:
+            typer.echo("If the canary knows this machine by another name or address, use that (gateway.url).", err=True)
+        if not folder.is_listening():
+            typer.echo(f"Nothing listens for canaries yet. Start the centre: fivenines up --listen {address}", err=True)
+
+
+def _register(config: Config, name: str, token_file: Path | None, *, replace: bool) -> JoinToken:
+    """Return the location's token: the one in ``token_file`` if that is valid, or else a new one."""
+    zones = config.canary.zones if config.services or "zones" in config.canary.model_fields_set else (OWN_LOCATION,)
+    if name in zones:
+        fail(f"{name} is a location in canary.zones, whose canary reads the file itself. Choose another name.")
+    if problem := name_problem(name, (*zones, *config.joined_locations)):
+        fail(problem)
+    token = JoinToken(secrets.token_urlsafe(SECRET_BYTES), Certificate(config.gateway, config.gateway_folder).pin)
+
+    def change(registry: Registry) -> Registry:
+        nonlocal token
+        saved = _read_token(token_file)
+        owner = registry.location_of(saved.secret) if saved else None
+        if saved and owner == name:
+            token = token._replace(secret=saved.secret)
+        elif owner is not None:
+            fail(f"{token_file} holds the token of the location {owner}. Name another file.")
+        elif name in registry.names and not replace:
+            fail(
+                f"The location {name} exists. More hosts can join it with its token. "
+                f"To revoke that token and get a new one: fivenines locations add {name} --replace"
+            )
+        else:
+            registry = registry.with_secret(name, token.secret, time.time())
+        if token_file is not None and token != saved:  # first, so that a failure revokes nothing
+            _write_token(token_file, token)
+        return registry
+
+    config.gateway_folder.update_registry(change)
+    return token
+
+
+def _read_token(file: Path | None) -> JoinToken | None:
+    """Return the token in ``file``, or None if that is missing or empty. Exit rather than overwrite something else."""
+    with contextlib.suppress(FileNotFoundError):
+        if file is not None and file.exists() and not file.is_file():
+            fail(f"{file} is not a regular file. To print the token, use --token-only.")
+        if file is not None and (text := file.read_text(encoding="utf-8-sig", errors="replace").strip()):
+            try:
+                return JoinToken.parse(text)
+            except ValueError:
+                fail(f"{file} holds something other than a token. Delete it, or name another file.")
+    return None
+
+
+def _write_token(file: Path, token: JoinToken) -> None:
+    try:
+        write_private(file, f"{token.text}\n".encode())
+    except OSError as error:
+        fail(f"Cannot write {file}: {error.strerror}.")
+
+
+@app.command()
+def remove(
+    name: NameArgument, config: ConfigOption = None, state_dir: StateDirOption = None, as_json: JsonOption = False
+) -> None:
+    """Remove a location and revoke its token. Its canaries stop; its past results stay.
+
+    Example: fivenines locations remove az1
+    """
+    loaded = _load_centre(config, state_dir)
+    try:
+        names = loaded.gateway_folder.read_registry().names if loaded.gateway_folder.registry_file.exists() else ()
+        if name not in names:
+            where = " It is in canary.zones; remove it there." if name in loaded.cfa.inventory.locations else ""
+            fail(f"{name!r} is not a joined location.{where} Joined: {', '.join(names) or 'none'}.")
+        registry = loaded.gateway_folder.update_registry(lambda registry: registry.without(name, time.time()))
+    except OSError as error:
+        fail(f"fivenines locations remove: {error}")
+    with contextlib.suppress(ConfigError):  # the warnings name lines of the user's file
+        before = load(config, FOR_COMMANDS).with_state_dir(state_dir).with_joined_locations(names)
+        warnings = before.with_joined_locations(registry.names).origin.warnings
+        print_warnings(warning for warning in warnings if warning not in before.origin.warnings)
+    if as_json:
+        print_json({"name": name, "removed": True})
+    else:
+        typer.echo(f"Removed {name} and revoked its token.")
+        if loaded.gateway.peer:
+            typer.echo(f"{loaded.gateway.peer} refuses it too, as soon as the two gateways can reach each other.")
+
+
+def _load_centre(path: Path | None, state_dir: Path | None) -> Config:
+    """Load the configuration, and exit if nothing says that this folder is the centre's."""
+    if not (path or state_dir or default_file() or find_running(None)):
+        fail("There is no fivenines.yaml here. Run this in the centre's folder, or pass --config.")
+    return load_instance_config(path, state_dir)

@@ -1,0 +1,82 @@
+"""The command ``fivenines config reload``: make running processes apply a changed configuration file (shell)."""
+
+import contextlib
+import re
+from pathlib import Path
+from typing import Annotated
+
+import msgspec
+import typer
+
+from fivenines.commands.setup.rollout import wait_for_rollout
+from fivenines.commands.shared.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    StateDirOption,
+    fail,
+    load_config_or_exit,
+    print_json,
+)
+from fivenines.config import Config, ConfigError, default_file, load, parse, read_config_text
+from fivenines.config.origin import NO_COMPONENT
+from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, find_reload_sockets, send_reload_request
+
+
+def reload(
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    pid: Annotated[int | None, typer.Option("--pid", min=1, help="Reload only the process with this ID.")] = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Apply a changed configuration file without a restart.
+
+    Reloads the fivenines processes on this machine and waits for the result. Exit status 1 if they reject the file;
+    they then keep the old settings. Exit status 2 if no process is running.
+
+    With other locations, it waits up to five seconds more, and says which of them have applied the change.
+
+    Example: fivenines config reload --config /etc/fivenines/fivenines.yaml
+    """
+    folder = state_dir or _find_state_dir(config)
+    try:
+        outcomes = _reload_all(find_reload_sockets(folder, pid), str(config.resolve()) if config else None)
+    except PermissionError:
+        fail(f"No permission for {folder}. Run this as the user that runs fivenines.")
+    except OSError as error:
+        fail(f"fivenines config reload: {error}")
+    if not outcomes:
+        load_config_or_exit(config)  # an error in the file may be why we searched the wrong folder
+        fail(
+            f"No fivenines runs by this file with its state in {folder}. Start it, or pass its --config or --state-dir. "
+            "state_dir cannot change while running."
+        )
+    rejected = any(outcome.problems for outcome in outcomes)
+    for outcome in () if as_json else outcomes:
+        typer.echo(str(outcome), err=bool(outcome.problems))
+    rollout = None if rejected else wait_for_rollout(config, state_dir, {outcome.process for outcome in outcomes})
+    if as_json:
+        canaries = {"canaries": msgspec.to_builtins(rollout)} if rollout else {}
+        print_json({"reloaded": not rejected, "processes": msgspec.to_builtins(outcomes), **canaries})
+    elif rollout:
+        typer.echo(str(rollout))
+    if rejected:
+        raise typer.Exit(FINDING)
+
+
+def _reload_all(paths: list[Path], file: str | None) -> list[ReloadOutcome]:
+    """Have every process validate the file, then apply it only if all of them accept it."""
+    checked = [send_reload_request(path, ReloadRequest(apply=False, file=file)) for path in paths]
+    if rejections := [outcome for outcome in checked if outcome and outcome.problems]:
+        return rejections
+    return [outcome for path in paths if (outcome := send_reload_request(path, ReloadRequest(file=file)))]
+
+
+def _find_state_dir(path: Path | None) -> Path:
+    """Return ``state_dir`` even if the rest of the file is invalid, so the processes can record the failed reload."""
+    with contextlib.suppress(ConfigError):
+        return load(path, NO_COMPONENT).state_dir
+    with contextlib.suppress(ConfigError):
+        text = read_config_text(path or default_file() or Path("fivenines.yaml"))
+        return parse("\n".join(re.findall(r"^state_dir:.*", text, re.MULTILINE)), "").state_dir
+    return Config().state_dir

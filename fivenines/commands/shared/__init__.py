@@ -1,0 +1,1 @@
+"""Options, error handling and other code that commands of every topic use."""

@@ -1,0 +1,136 @@
+"""The table of all commands, which imports a command's module only when that command is needed (shell).
+
+Importing all of them takes a second and 70 MB, which a canary that runs for months should not pay.
+"""
+
+import itertools
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+import typer
+import typer.main
+
+from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+
+SECTIONS = {
+    "Start and configure": {
+        "up": "commands.running.up:up",
+        "watch": "commands.running.watch:watch",
+        "test": "commands.checking.pipeline:run_tests",
+        "import": "commands.setup.importing:import_checks",
+        "locations": "commands.setup.locations:app",
+        "users": "commands.setup.users:app",
+        "join": "commands.running.join:join",
+        "config": "commands.setup.config:app",
+        "config reload": "commands.setup.reload:reload",
+        "backup": "commands.setup.backup:backup",
+        "restore": "commands.setup.backup:restore",
+    },
+    "Status and incidents": {
+        "status": "commands.on_call.status:status",
+        "incidents": "commands.on_call.incidents:incidents",
+        "silence": "commands.on_call.silence:silence",
+        "maintenance": "commands.on_call.maintenance:maintenance",
+        "notice": "commands.on_call.notice:notice",
+        "mitigation": "commands.on_call.mitigation:mitigation",
+        "gate": "commands.on_call.gate:gate",
+    },
+    "Reports and recorded data": {
+        "report": "commands.reporting.report:report",
+        "trends": "commands.reporting.trends:trends",
+        "ledger": "commands.reporting.ledger:ledger",
+        "backtest": "commands.reporting.backtest:backtest",
+    },
+    "Grafana and Prometheus": {
+        "dashboards": "commands.grafana.dashboards:app",
+        "rules": "commands.grafana.rules:app",
+    },
+    "Demo, drills and DynamoDB": {
+        "demo": "practice.commands.demo:demo",
+        "drill": "practice.commands.drill:app",
+        "fault": "practice.commands.fault:app",
+        "tables": "practice.commands.tables:tables",
+        "endpoints": "practice.commands.endpoints:endpoints",
+    },
+    "Run one component": {
+        "canary": "commands.running.components:canary",
+        "canary table": "commands.setup.canary_table:table",
+        "collector": "commands.running.components:collector",
+        "gateway": "commands.running.components:gateway",
+        "cfa": "commands.running.components:cfa",
+        "console": "commands.running.components:console",
+        "cluster": "commands.running.components:cluster",
+        "cluster restore": "practice.commands.archive:restore",
+        "cluster archive": "practice.commands.archive:archive",
+    },
+}
+"""The commands under their headings in ``--help``, each with ``MODULE:NAME`` of its function or its ``Typer`` group.
+
+``GROUP COMMAND`` adds a command from another module to a group.
+"""
+COMMANDS = {name: place for section in SECTIONS.values() for name, place in section.items()}
+JOINED_COMMANDS = {"up": "commands.running.joined_folder:up", "status": "commands.running.joined_folder:status"}
+"""These replace the commands of the same name in a folder that has joined a centre."""
+
+# What the general commands call when they meet the demo. Nothing outside this table names `practice/`.
+RUN_DEMO = "practice.commands.demo:run_demo"
+RESOLVE_DEMO = "practice.commands.demo:resolve_demo"
+RENDER_DEMO_REGIONS = "practice.commands.region_status:render_regions"
+
+
+def is_for_joined_canary(arguments: Sequence[str]) -> bool:
+    """Return True if a command's arguments name no centre, and their state folder is that of a joined canary."""
+    words = [word for each in arguments for word in (each.split("=", 1) if each.startswith("--") else [each])]
+    if any(word in ("--config", "--cfa") or word.startswith("-c") for word in words):
+        return False
+    state_dir = dict(itertools.pairwise(words)).get("--state-dir", DEFAULT_STATE_DIR)
+    try:
+        return (Path(state_dir) / "joined" / "membership.json").exists()
+    except PermissionError:  # only the canary's user may look inside; its command says so
+        return os.path.isdir(Path(state_dir) / "joined")  # noqa: PTH112 - Path.is_dir raises without permission
+
+
+class LazyCommands(Mapping[str, Any]):
+    """The top-level commands by name, each built when it is first looked up."""
+
+    def __init__(self, places: Mapping[str, str]) -> None:
+        self._places = places
+        self._built: dict[str, Any] = {}
+
+    def __getitem__(self, name: str) -> Any:
+        if name not in self._built:
+            if name not in list(self):
+                raise KeyError(name)
+            command = build_command(name, self._places[name])
+            for words, place in self._places.items():
+                group, _, subcommand = words.partition(" ")
+                if group == name and subcommand:
+                    command.add_command(build_command(subcommand, place))
+            self._built[name] = command
+        return self._built[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return (name for name in self._places if " " not in name)
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+
+def build_command(name: str, place: str) -> Any:
+    """Return the function or group at ``place`` as the command ``name``."""
+    definition = definition_at(place)
+    parent = typer.Typer(rich_markup_mode=None, pretty_exceptions_enable=False)
+    if isinstance(definition, typer.Typer):
+        parent.add_typer(definition, name=name)
+    else:
+        parent.command(name)(definition)
+    return typer.main.get_group(parent).commands[name]
+
+
+def definition_at(place: str) -> Any:
+    """Import and return what ``MODULE:NAME`` names."""
+    module, _, attribute = place.partition(":")
+    return getattr(import_module(f"fivenines.{module}"), attribute)

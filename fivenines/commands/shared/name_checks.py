@@ -1,0 +1,137 @@
+"""Check that the zones, services, tables and other names given in options exist (shell).
+
+Without this check, a silence, maintenance window or exclusion with a misspelt name would be accepted and do nothing.
+The names in a scope (``--scope key=pattern``) are looked up in the alarm engine. Those in an exclusion are looked up in
+the ledger, the collector's database of request counts.
+"""
+
+import asyncio
+import contextlib
+import time
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from difflib import get_close_matches
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from cfa.incidents.incident import with_table_alias
+from cfa.incidents.silence import SCOPE_KEYS, patterns_in
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.clients.ledger import CollectorUnreachable, LedgerClient
+from fivenines.commands.shared.options import fail
+from fivenines.config import Config
+from fivenines_core.model.subject import service_of
+from fivenines_core.wire.observation import OperationClass, Vantage
+
+AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
+
+MAX_NAMES_SHOWN = 20
+MAX_TABLES = 1000
+ALWAYS_LISTED = ("service", "endpoint", "table")
+"""Scope keys for which the alarm engine lists every name once it has probe results.
+
+For these keys, an empty list means that no such name exists.
+"""
+
+
+def suggest_names(value: str, names: Collection[str]) -> str:
+    """Return a hint with the name closest to ``value`` and the first few of ``names``."""
+    by_lowercase = {name.casefold(): name for name in names}
+    suggestion = "".join(
+        f"Did you mean {by_lowercase[match]}? " for match in get_close_matches(value.casefold(), by_lowercase, n=1)
+    )
+    more = f" and {len(names) - MAX_NAMES_SHOWN:,} more" if len(names) > MAX_NAMES_SHOWN else ""
+    return f"{suggestion}There are: {', '.join(sorted(names)[:MAX_NAMES_SHOWN]) or 'none'}{more}."
+
+
+def check_scope(scope: Mapping[str, str], client: AlarmEngineClient, settings: Config) -> None:
+    """Exit with status 2 if a pattern in a silence or maintenance scope matches nothing the alarm engine knows."""
+    try:
+        _check_patterns(scope, _known_names(client, settings), client)
+    except EngineUnreachable:  # a slow status request during an outage must not prevent a silence
+        typer.echo("Warning: no answer about names, so the scope is not checked.", err=True)
+
+
+def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], client: AlarmEngineClient) -> None:
+    """Report each pattern that matches no ``known`` name, no table with request counts and no past incident."""
+    patterns = [(key, pattern) for key, value in scope.items() for pattern in patterns_in(key, value)]
+    for key, pattern in patterns:
+        names = known.get(key, set())
+        if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
+            continue
+        tables = table_names(client, pattern) if key in ("table", "service") else set()
+        names_with_counts = {service for table in tables if (service := service_of(table))}
+        names_with_counts |= tables if key == "table" else set()
+        in_incidents = {incident["scope"][key] for incident in client.incidents() if key in incident["scope"]}
+        if not _matches_any(pattern, names_with_counts | in_incidents):
+            is_address = key == "router" and any(sign in pattern for sign in ".:")
+            is_list_complete = key in known and not is_address and len(tables) < MAX_TABLES
+            _report_unknown(key, pattern, names | names_with_counts if is_list_complete else None)
+
+
+def table_names(client: AlarmEngineClient, name: str) -> set[str]:
+    """Return ``{name}`` if the alarm engine knows that table; otherwise return up to ``MAX_TABLES`` known tables."""
+    with contextlib.suppress(RequestRejected):
+        if client.table(name)["views"]:
+            return {name}
+    with contextlib.suppress(RequestRejected):
+        return {row["table"] for row in client.tables("burned", MAX_TABLES)["tables"]}
+    return set()
+
+
+def check_exclusion_filters(
+    filters: Mapping[str, str], start: float, end: float, client: LedgerClient, folder: Path
+) -> None:
+    """Exit with status 2 if an exclusion names something that is not in the ledger; may raise ``OSError``."""
+    from fivenines.commands.shared.ledger_offline import names_offline  # noqa: PLC0415 (imports the Parquet reader)
+
+    now = time.time()
+    fixed_values: dict[str, set[str]] = {"vantage": set(Vantage), "operation": set(OperationClass)}
+    for key, value in filters.items():
+        try:
+            names = fixed_values.get(key) or _names_in_ledger(client, key, now - 3600, now + 300)
+            if value not in names and start < end:
+                names |= _names_in_ledger(client, key, start - 300, end + 300)
+        except CollectorUnreachable:
+            names = fixed_values.get(key) or names_offline(folder, key)
+        if value not in names:
+            _report_unknown(key, value, names or None)
+
+
+def _names_in_ledger(client: LedgerClient, key: str, start: float, end: float) -> set[str]:
+    params = {"start": f"{max(start, 0):.0f}", "end": f"{end:.0f}", "by": key}
+    return {name for row in asyncio.run(client.get("/v1/intervals", params)) if (name := row["series"].get(key))}
+
+
+def _known_names(client: AlarmEngineClient, settings: Config) -> dict[str, set[str]]:
+    """Return the known names for each scope key, from the alarm engine's status and from the configuration."""
+    status, canary = client.status(), settings.canary
+    scopes = [{"region": status["region"]}, *(row["scope"] for row in status["availability"])]
+    scopes += [{key: cell[key] for key in ("zone", "endpoint", "operation")} for cell in status["matrix"]]
+    scopes += [{"zone": target["zone"], target["role"]: target["target"]} for target in status.get("targets", ())]
+    scopes += [{"endpoint": check.name, "service": check.service} for check in canary.checks]
+    scopes += [{"service": name} for name in (*settings.services, *settings.cfa.inventory.services)]
+    scopes += [{"endpoint": endpoint.name} for endpoint in canary.endpoints]
+    known: dict[str, set[str]] = defaultdict(set)
+    known |= {key: set() for key in ALWAYS_LISTED} if status["matrix"] else {"zone": set(canary.zones)}
+    for scope in scopes:
+        for key, name in with_table_alias(scope).items():
+            if name:
+                known[key].add(name)
+    return {**known, "observer_zone": known["zone"], "from": known["zone"]}
+
+
+def _matches_any(pattern: str, names: Collection[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for name in names)
+
+
+def _report_unknown(key: str, value: str, names: Collection[str] | None) -> None:
+    """Exit with an error for an unknown value, or only warn if there is no complete list of ``names``."""
+    if names is not None:
+        fail(
+            f"No {key} is called {value!r}. {suggest_names(value, names)} For one that will exist later, add --anyway."
+        )
+    typer.echo(f"Warning: fivenines cannot confirm that {key} {value!r} exists. Check the spelling.", err=True)

@@ -1,0 +1,128 @@
+"""Options and helpers shared by the commands: loading and checking the configuration (shell)."""
+
+import contextlib
+import socket
+from collections.abc import Iterable
+from functools import cache
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from collector.config.gateway import GatewayConfig
+from fivenines.clients.running import Running, find_running, running_in
+from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
+from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
+from fivenines.config import Config, ConfigError, load
+from fivenines.config.origin import NO_COMPONENT, Purpose
+from fivenines.config.regions import is_witness, region_configs
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
+from fivenines_core.io.validation_errors import format_error_list
+from fivenines_core.model.listening import ListenAddress, listener_url, without_wildcard
+
+# Most commands import these from here.
+__all__ = [
+    "FINDING",
+    "REGION",
+    "USAGE",
+    "ConfigOption",
+    "JsonOption",
+    "RegionOption",
+    "fail",
+    "first_cause",
+    "print_json",
+]
+
+StateDirOption = Annotated[
+    Path | None,
+    typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
+]
+ListenOption = Annotated[
+    str | None,
+    typer.Option(
+        "--listen",
+        metavar="[HOST:]PORT",
+        help="Accept canaries of other locations on this address, with TLS. Default: gateway.listen.",
+    ),
+]
+QuietOption = Annotated[
+    bool, typer.Option("--quiet", help="Print only progress and incident changes, without the live table.")
+]
+
+
+def load_config_or_exit(path: Path | None, state_dir: Path | None = None, purpose: Purpose = FOR_COMMANDS) -> Config:
+    """Load the configuration, optionally overriding ``state_dir``; if it is invalid, print each problem and exit 2."""
+    try:
+        return load(path, purpose).with_state_dir(state_dir)
+    except ConfigError as error:
+        fail(str(error))
+
+
+def parse_listen_option(text: str | None) -> ListenAddress | None:
+    """Parse the value of ``--listen``, or exit with status 2."""
+    try:
+        return None if text is None else ListenAddress.parse(text)
+    except ValueError as error:
+        fail(f"--listen: {error}")
+
+
+def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
+    """Return the URL that canaries dial to reach a gateway that listens on ``address``."""
+    name = socket.gethostname()
+    return without_wildcard(settings.url, name) if settings.url else listener_url(*address, tls=True, name=name)
+
+
+def print_warnings(warnings: Iterable[str]) -> None:
+    """Print warnings about the configuration on standard error."""
+    for warning in warnings:
+        typer.echo(f"warning: {warning}", err=True)
+
+
+def require_runnable_checks(config: Config) -> None:
+    """Exit with status 2 if a check lacks a file or a library on this machine."""
+    from fivenines.embedded.config_files import check_problems  # noqa: PLC0415 - it imports aiohttp and numpy
+
+    if problems := format_error_list(check_problems(config)):
+        fail(problems)
+
+
+def load_effective_config(path: Path | None) -> Config:
+    """Return :func:`load_instance_config` for one region, with the values that ``fivenines up`` filled in."""
+    return next(iter(load_region_configs(path).values()))
+
+
+def load_instance_config(path: Path | None, state_dir: Path | None = None) -> Config:
+    """Return the settings of the running instance, whatever its file says by now. If none runs, load the file."""
+    if not (running := find_running(path, state_dir)):
+        config = load_config_or_exit(path, state_dir)
+        if not (running := find_running(path, config.state_dir)):  # it may come from a variable or an included file
+            return config
+    with contextlib.suppress(OSError):
+        if Path(running.config_file).stat().st_mtime > Path(running.state_dir, RESOLVED).stat().st_mtime:
+            _warn_once(f"using the settings that are running; to apply {running.config_file}: fivenines config reload")
+    return _load_running(running)
+
+
+@cache
+def _warn_once(warning: str) -> None:
+    print_warnings([warning])
+
+
+def _load_running(running: Running) -> Config:
+    return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=NO_COMPONENT)
+
+
+def load_region_configs(path: Path | None) -> dict[str, Config]:
+    """Return the configuration of each region as :func:`load_effective_config` does, or only of the one given by ``--region``."""
+    first, selected = load_instance_config(path), REGION.get()
+    configs = region_configs(first)
+    for name, config in configs.items():
+        running = None if config is first else running_in(config.state_dir)
+        configs[name] = _load_running(running) if running else read_resolved(config)
+    if selected is None:
+        return configs
+    if selected not in configs:
+        fail(f"No region '{selected}'. Configured: {', '.join(configs)}.")
+    if is_witness(configs[selected]):
+        fail(f"{selected} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
+    return {selected: configs[selected]}

@@ -1,0 +1,111 @@
+"""Options and helpers for the operator commands, such as ``incidents``, ``silence`` and ``maintenance`` (shell)."""
+
+import getpass
+import re
+import time
+from datetime import UTC, tzinfo
+from pathlib import Path
+from typing import Annotated, Literal
+
+import typer
+
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.display.views import mute_text
+from fivenines.commands.shared.options import fail, load_effective_config, print_json
+from fivenines.commands.shared.times import parse_duration_option, parse_planned_time
+from fivenines.embedded import secrets
+
+ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
+CfaOption = Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")]
+ScopeOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--scope",
+        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, team=platform, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
+    ),
+]
+ForOption = Annotated[str | None, typer.Option("--for", help="Duration, e.g. 30m or 2h.")]
+StartOption = Annotated[
+    str | None,
+    typer.Option(
+        "--start",
+        help="A time like '2026-11-24 12:00', or 02:00 or 'sun 02:00' for the next occurrence. Without an offset, it is in the configured time_zone. Default: now.",
+    ),
+]
+EndOption = Annotated[str | None, typer.Option("--end", help="The end, written like --start, instead of --for.")]
+AllOption = Annotated[bool, typer.Option("--all", help="Include those that have ended.")]
+CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
+
+
+def operator_client(config: Path | None, url: str | None) -> AlarmEngineClient:
+    """Return a client for the configured alarm engine, with the operator token if there is one."""
+    settings = load_effective_config(config).cfa
+    token_file = settings.operator_token_file
+    try:
+        token = secrets.read(token_file) if token_file is not None and token_file.exists() else None
+    except OSError as error:
+        fail(
+            f"Cannot read cfa.operator_token_file {token_file}: {error.strerror}. Run this as the user that runs the alarm engine."
+        )
+    return AlarmEngineClient.from_config(settings, url, token)
+
+
+def operator_name(by: str | None) -> str:
+    """Return the name to record for an action: ``--by``, or else the login name."""
+    if by:
+        return by
+    try:
+        return getpass.getuser()
+    except (OSError, KeyError):
+        fail("No login name here. Pass --by NAME.")
+
+
+def escape_invalid_utf8(text: str) -> str:
+    """Return command-line text with any bytes that are not valid UTF-8 written as backslash escapes."""
+    return text.encode(errors="surrogateescape").decode(errors="backslashreplace")
+
+
+def parse_scope(pairs: list[str] | None) -> dict[str, str]:
+    """Parse ``--scope`` values such as ``["zone=az1"]`` into a dictionary; exit with a hint if one is invalid."""
+    scope: dict[str, str] = {}
+    for pair in pairs or ():
+        key, _, value = (part.strip() for part in pair.partition("="))
+        if not key or not value or re.search(r"[,;\s]\w+=", value):
+            fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {pair!r}")
+        if key in ("service", "team") and scope.get(key, value) != value:
+            scope[key] += f",{value}"
+        elif scope.setdefault(key, value) != value:
+            hint = "Run the command once for each, or use a pattern such as zone=az[12]."
+            fail(f"--scope names {key} twice: {scope[key]} and {value}. {hint}")
+    return scope
+
+
+def parse_time_span(lasts: str | None, start: str | None, end: str | None, zone: tzinfo = UTC) -> dict[str, float]:
+    """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
+    if (lasts is None) == (end is None):
+        fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
+    now = time.time()
+    fields = {"starts_at": parse_planned_time("--start", start, zone, now, now)} if start else {}
+    if end is not None:
+        return fields | {"ends_at": parse_planned_time("--end", end, zone, now, fields.get("starts_at", now))}
+    return fields | {"for_seconds": parse_duration_option("--for", lasts or "")}
+
+
+def print_mutes(
+    kind: Literal["silences", "maintenance"], config: Path | None, url: str | None, *, everything: bool, as_json: bool
+) -> None:
+    """List the silences or the maintenance windows; with ``everything``, also those that have ended."""
+    mutes = operator_client(config, url).mutes(kind, everything=everything)
+    if as_json:
+        print_json(mutes)
+    else:
+        zone = load_effective_config(config).cfa.time_zone
+        typer.echo("\n".join(mute_text(mute, zone) for mute in mutes) or f"No {kind}.")
+
+
+def print_ended(name: str, mute: object, *, as_json: bool) -> None:
+    """Confirm that a silence or a maintenance window has ended."""
+    if as_json:
+        print_json(mute)
+    else:
+        typer.echo(f"{name} has ended")
