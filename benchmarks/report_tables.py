@@ -15,9 +15,9 @@ import numpy as np
 from benchmarks.figures import Result
 from cfa.config import CfaConfig
 from cfa.config.report import FORMATS, ReportConfig
-from cfa.reports.job_process import run_in_child
-from cfa.reports.order import Order
-from cfa.reports.period import Period
+from cfa.reports.generating.job_process import run_in_child
+from cfa.reports.generating.order import Order
+from cfa.reports.model.period import Period
 from collector import process
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.counts import IntervalCounts

@@ -16,11 +16,11 @@ from pathlib import Path
 
 from benchmarks.figures import Result
 from benchmarks.trends import END, SERVICES
-from cfa.reports.compute import incidents_needed_from
-from cfa.reports.job_process import run_in_child
-from cfa.reports.order import Order
-from cfa.reports.period import Period
-from cfa.reports.stored_incidents import read_incidents
+from cfa.reports.generating.compute import incidents_needed_from
+from cfa.reports.generating.job_process import run_in_child
+from cfa.reports.generating.order import Order
+from cfa.reports.generating.stored_incidents import read_incidents
+from cfa.reports.model.period import Period
 from cfa.services.reading import read_record
 from collector import process
 from fivenines.config import load

@@ -155,7 +155,7 @@ class Features:
         config, store = self.engine.config, self.store
         if not config.all_reports:  # a report that is added again starts with its next edition
             return lambda: store.run(store.set_report_marks, {})
-        from cfa.reports.weekly import ScheduledReports
+        from cfa.reports.publishing.weekly import ScheduledReports
 
         return ScheduledReports(config, store, self.uptime.record, self.clock, self.permit).run
 

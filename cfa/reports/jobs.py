@@ -1,6 +1,6 @@
 """Compute, publish or copy an availability report, as a low-priority child process of the alarm engine (shell).
 
-:mod:`cfa.reports.job_process` starts this program. It passes the job's name (``as_json``, ``publish`` or ``copy``) as
+:mod:`cfa.reports.generating.job_process` starts this program. It passes the job's name (``as_json``, ``publish`` or ``copy``) as
 the argument, and the job's parameters pickled on standard input.
 """
 
@@ -17,13 +17,13 @@ import msgspec
 
 from cfa.config.report import Receiver, ReportConfig
 from cfa.feeds.port import FeedUnavailable
-from cfa.reports.collectors import fetch_counters, open_collectors
-from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, edition_name, media_type
-from cfa.reports.files import has_pdf, write_report
-from cfa.reports.layout import one_line_summary
-from cfa.reports.model import Report
-from cfa.reports.order import Order
-from cfa.reports.page import render_mail_body
+from cfa.reports.generating.collectors import fetch_counters, open_collectors
+from cfa.reports.generating.files import has_pdf, write_report
+from cfa.reports.generating.order import Order
+from cfa.reports.model.report import Report
+from cfa.reports.publishing.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, edition_name, media_type
+from cfa.reports.rendering.layout import one_line_summary
+from cfa.reports.rendering.page import render_mail_body
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 

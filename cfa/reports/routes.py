@@ -9,12 +9,12 @@ from aiohttp import web
 from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.delivery.time_to_page import summary
-from cfa.reports.edition import edition_name, list_editions, media_type
-from cfa.reports.job_process import ReportFailed, run_in_child
-from cfa.reports.order import Order, with_engine_state
-from cfa.reports.period import Period
-from cfa.reports.schedule import next_due_at
-from cfa.reports.stored_incidents import load_incidents
+from cfa.reports.generating.job_process import ReportFailed, run_in_child
+from cfa.reports.generating.order import Order, with_engine_state
+from cfa.reports.generating.stored_incidents import load_incidents
+from cfa.reports.model.period import Period
+from cfa.reports.publishing.edition import edition_name, list_editions, media_type
+from cfa.reports.publishing.schedule import next_due_at
 from cfa.services.live import LiveUptime
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response

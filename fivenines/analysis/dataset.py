@@ -10,9 +10,9 @@ from typing import Any, TypeVar
 
 import pandas as pd
 
-from cfa.reports.build import ReportTerms
-from cfa.reports.compute import read_days
-from cfa.reports.period import Period
+from cfa.reports.generating.build import ReportTerms
+from cfa.reports.generating.compute import read_days
+from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
 from cfa.services.reading import read_shares
 from cfa.statistics.spans import Span

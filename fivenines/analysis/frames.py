@@ -7,9 +7,9 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pandas as pd
 
-from cfa.reports.incidents import ReportedIncident
-from cfa.reports.model import source_name
-from cfa.reports.period import Period
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import source_name
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory

@@ -4,8 +4,8 @@ from itertools import pairwise
 
 import pandas as pd
 
-from cfa.reports.period import Period
-from cfa.reports.summary import ObjectiveOf
+from cfa.reports.figures.summary import ObjectiveOf
+from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
 from cfa.statistics.spans import Span
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame

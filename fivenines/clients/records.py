@@ -15,10 +15,10 @@ from urllib.parse import urlsplit
 
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
-from cfa.reports.collectors import fetch_counters, open_collectors
-from cfa.reports.files import fetch_incidents, fetch_record
-from cfa.reports.incidents import ReportedIncident
-from cfa.reports.stored_incidents import read_incidents
+from cfa.reports.generating.collectors import fetch_counters, open_collectors
+from cfa.reports.generating.files import fetch_incidents, fetch_record
+from cfa.reports.generating.stored_incidents import read_incidents
+from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.book import UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_record

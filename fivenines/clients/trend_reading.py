@@ -12,9 +12,9 @@ from collections.abc import Callable
 
 from msgspec import structs
 
-from cfa.reports.compute import read_days
-from cfa.reports.job_process import run_in_child
-from cfa.reports.trend_counts import DAY_SECONDS, TrendCounts
+from cfa.reports.figures.trend_counts import DAY_SECONDS, TrendCounts
+from cfa.reports.generating.compute import read_days
+from cfa.reports.generating.job_process import run_in_child
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.reading import add_totals
 from collector.config import CollectorConfig

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.incidents.incident import Incident
-from cfa.reports.audience import OPERATORS, Audience
-from cfa.reports.compute import compute_report
-from cfa.reports.model import Report, ReportedIncident
-from cfa.reports.page import render
+from cfa.reports.generating.compute import compute_report
+from cfa.reports.model.audience import OPERATORS, Audience
+from cfa.reports.model.report import Report, ReportedIncident
+from cfa.reports.rendering.page import render
 from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Stretch
 from fivenines.config import load

@@ -8,9 +8,9 @@ from msgspec import structs
 from cfa.config.slow import SlowObjective
 from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.incidents.incident import Incident
-from cfa.reports.build import ReportTerms, build_report
-from cfa.reports.model import Report, ReportedIncident
-from cfa.reports.period import Period
+from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report, ReportedIncident
 from cfa.services.book import UptimeRecord
 from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Span, Stretch

@@ -6,9 +6,9 @@ from math import ceil
 
 from rich.text import Text
 
-from cfa.reports import trend_wording, wording
-from cfa.reports.trend_charts import heat
-from cfa.reports.trend_model import WEEKDAYS, ServiceTrend, Trends, WeekTrend
+from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, Trends, WeekTrend
+from cfa.reports.rendering import trend_wording, wording
+from cfa.reports.rendering.trend_charts import heat
 from fivenines.commands.display.views import escape_for_terminal
 
 BARS, SHADES = "▁▂▃▄▅▆▇█", "·░▒▓█"

@@ -8,9 +8,9 @@ import time
 
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.reports.model import Report
-from cfa.reports.order import Order
-from cfa.reports.period import Period
+from cfa.reports.generating.order import Order
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
 from collector.history.store import HistoryStore
 from fivenines.clients.records import Records
 

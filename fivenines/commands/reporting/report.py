@@ -10,9 +10,9 @@ import typer
 
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.reports.model import Report
-from cfa.reports.period import SEALED_SECONDS, Period
-from cfa.reports.schedule import period_at
+from cfa.reports.model.period import SEALED_SECONDS, Period
+from cfa.reports.model.report import Report
+from cfa.reports.publishing.schedule import period_at
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
@@ -63,7 +63,7 @@ def report(
 
     Example: fivenines report --format html,csv --out reports
     """
-    from cfa.reports.files import check_formats  # noqa: PLC0415
+    from cfa.reports.generating.files import check_formats  # noqa: PLC0415
 
     settings = load_effective_config(config)
     format_names = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
@@ -124,7 +124,7 @@ def _load_report(settings: Config, chosen: ReportConfig, given: Period | None, h
 
 def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period) -> Report:
     """Fetch a report. A chosen one has its own route: an older engine would ignore a parameter, and tell everything."""
-    from cfa.reports.files import fetch_report  # noqa: PLC0415
+    from cfa.reports.generating.files import fetch_report  # noqa: PLC0415
 
     url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
     path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
@@ -133,7 +133,7 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period) -> Report
 
 def _write_files(content: Report, key: str, formats: list[str], out: Path) -> None:
     from cfa.reports.jobs import save_files  # noqa: PLC0415
-    from cfa.reports.layout import counted_until, one_line_summary  # noqa: PLC0415
+    from cfa.reports.rendering.layout import counted_until, one_line_summary  # noqa: PLC0415
 
     try:
         with spinner(f"Writing {', '.join(formats)}"):
@@ -149,7 +149,7 @@ def _write_files(content: Report, key: str, formats: list[str], out: Path) -> No
 async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool:
     """Send the report and return True if every recipient got it. The scheduled delivery is not affected."""
     from cfa.reports.jobs import save_edition  # noqa: PLC0415
-    from cfa.reports.receivers import deliver, list_receivers  # noqa: PLC0415
+    from cfa.reports.publishing.receivers import deliver, list_receivers  # noqa: PLC0415
 
     errors: dict[str, Exception | None] = {}
     with tempfile.TemporaryDirectory() as folder, spinner("Sending"):

@@ -15,8 +15,8 @@ import msgspec
 import typer
 from rich.console import Console
 
-from cfa.reports.period import Period
-from cfa.reports.trend_model import DEFAULT_WEEKS, Trends
+from cfa.reports.model.period import Period
+from cfa.reports.model.trend_model import DEFAULT_WEEKS, Trends
 from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import progress_bar
@@ -97,9 +97,9 @@ def _end_of(until: str | None, settings: Config) -> int:
 
 
 async def _compute(settings: Config, until: int, weeks: int, progress: Callable[[float], None]) -> Trends:
-    from cfa.reports.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
-    from cfa.reports.trend_counts import TrendCounts  # noqa: PLC0415
-    from cfa.reports.trends import build_trends  # noqa: PLC0415
+    from cfa.reports.figures.trend_counts import TrendCounts  # noqa: PLC0415
+    from cfa.reports.figures.trends import build_trends  # noqa: PLC0415
+    from cfa.reports.generating.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
     from cfa.services.book import UptimeRecord  # noqa: PLC0415
     from fivenines.clients.records import Records  # noqa: PLC0415
     from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415

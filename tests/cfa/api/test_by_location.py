@@ -14,12 +14,12 @@ from rich.console import Console
 from cfa.api import by_location
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
-from cfa.reports.build import ReportTerms, build_report
-from cfa.reports.collectors import open_collectors
-from cfa.reports.compute import compute_report
-from cfa.reports.page import render, render_mail_body
-from cfa.reports.period import Period
-from cfa.reports.sheets import write_csv
+from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.collectors import open_collectors
+from cfa.reports.generating.compute import compute_report
+from cfa.reports.model.period import Period
+from cfa.reports.rendering.page import render, render_mail_body
+from cfa.reports.rendering.sheets import write_csv
 from dashboards.config import ConsoleConfig
 from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient

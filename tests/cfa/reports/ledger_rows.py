@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from cfa.reports.build import ReportTerms
-from cfa.reports.period import Period
+from cfa.reports.generating.build import ReportTerms
+from cfa.reports.model.period import Period
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series

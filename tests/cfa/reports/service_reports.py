@@ -1,9 +1,9 @@
 """Building a report from a real ledger."""
 
 from cfa.config import CfaConfig
-from cfa.reports.compute import compute_report
-from cfa.reports.model import AvailabilityFigure, Report
-from cfa.reports.period import Period
+from cfa.reports.generating.compute import compute_report
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import AvailabilityFigure, Report
 from tests.collector.ledger.sealing_world import World
 
 WEEK = Period.parse("2025-W48")

@@ -5,8 +5,8 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
-from cfa.reports.build import build_report
-from cfa.reports.files import render
+from cfa.reports.generating.build import build_report
+from cfa.reports.generating.files import render
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series

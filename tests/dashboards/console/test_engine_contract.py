@@ -13,7 +13,7 @@ from cfa.detectors.rules import troubles
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
-from cfa.reports.edition import Edition
+from cfa.reports.publishing.edition import Edition
 from fivenines.commands.display.views import incident_table, incident_text, render_banner
 from fivenines_core.wire import api_incidents, api_monitoring, api_reports, api_services
 from fivenines_core.wire.api_reading import read as read_as

@@ -18,8 +18,8 @@ from typer.testing import CliRunner
 
 from cfa import process as engine
 from cfa.engine import snapshots
-from cfa.reports.files import fetch_report
-from cfa.reports.period import Period
+from cfa.reports.generating.files import fetch_report
+from cfa.reports.model.period import Period
 from cfa.state.database import Commit, Snapshot, StateStore
 from collector import process as collector
 from collector.config import CollectorConfig

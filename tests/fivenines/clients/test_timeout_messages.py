@@ -5,7 +5,7 @@ import socket
 import pytest
 
 from cfa.config import CollectorTlsConfig
-from cfa.reports import files
+from cfa.reports.generating import files
 from fivenines.clients import ledger
 
 

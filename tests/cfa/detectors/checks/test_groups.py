@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.messages.titles import title_of
-from cfa.reports.incidents import ReportedIncident
+from cfa.reports.model.incidents import ReportedIncident
 from tests.cfa.detectors.checks.story import Story, down, team
 from tests.cfa.world import START
 

@@ -21,7 +21,7 @@ from cfa.delivery.planning import Planner
 from cfa.engine.engine import Engine
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
-from cfa.reports.incidents import _outages
+from cfa.reports.model.incidents import _outages
 from cfa.state.database import StateStore
 from fivenines.cli import app
 from fivenines_core.io.listener import listening

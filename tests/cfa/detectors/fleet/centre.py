@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from cfa.api.public.impact import impact_of
-from cfa.reports.stored_incidents import read_incidents
+from cfa.reports.generating.stored_incidents import read_incidents
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.state.database import Commit, StateStore
 from collector.ledger import columns

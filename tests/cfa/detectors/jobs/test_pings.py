@@ -17,10 +17,10 @@ from rich.console import Console
 
 from cfa import process
 from cfa.config.destinations import Pair
-from cfa.reports.build import ReportTerms, build_report
-from cfa.reports.incidents import ReportedIncident
-from cfa.reports.layout import one_line_summary
-from cfa.reports.page import render, render_mail_body
+from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.rendering.layout import one_line_summary
+from cfa.reports.rendering.page import render, render_mail_body
 from cfa.state.database import StateStore
 from dashboards.console import app as console_app
 from dashboards.console import pings as console_pings

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.reports.incidents import ReportedIncident
+from cfa.reports.model.incidents import ReportedIncident
 from tests.cfa.detectors.checks.story import down, team
 from tests.cfa.detectors.jobs.story import NIGHTLY, TOKEN, JobStory
 

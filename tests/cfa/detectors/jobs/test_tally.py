@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from cfa.detectors.jobs.tally import RunTally
-from cfa.reports.period import Period
+from cfa.reports.model.period import Period
 from cfa.services.book import UptimeRecord
 from tests.cfa.detectors.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, JobStory, after_first_run
 

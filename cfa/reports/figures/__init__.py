@@ -1,0 +1,1 @@
+"""Compute the figures of reports and trends from request counts and incidents."""

@@ -1,0 +1,70 @@
+"""The explanatory notes at the end of the report, which state how availability is counted (pure)."""
+
+from collections.abc import Iterable
+
+from cfa.reports.model.report import ServiceUptime
+from fivenines_core.model.formatting import duration
+from fivenines_core.model.inventory import Inventory
+
+NOTABLE_DELAY = 0.05
+"""The fraction of the allowed downtime from which the time between two probes matters."""
+UPTIME_NOTES = (
+    "Uptime is 1 − downtime ÷ watched time. Time that was not watched is neither up nor down.",
+    (
+        "Downtime is the length of the outages, including the very short ones (blips). Overlaps count once, and a "
+        "partial outage counts with the share that failed. Planned work and slow responses do not count."
+    ),
+    (
+        "A service missed its objective if it was down for longer than the whole period allows. Otherwise it met it, "
+        "provided that at least 90 % of the period was watched."
+    ),
+    "“Estimated” means that, for some of the time, downtime was derived from five-minute counts of failed probes.",
+)
+_SLA_NOTE = (
+    "SLA view: for each five-minute interval (UTC), 1 − errors/requests, where errors are answers with 500 or 503 and "
+    "requests are all that the service answered, throttles and customers' mistakes included; an interval without requests "
+    "is 100 %; the figure is the mean over all intervals of the period. By the letter of the SLA a name that does not "
+    "resolve is 100 % available; in the customer view it is not."
+)
+_GENERAL_NOTES: tuple[str, ...] = (
+    (
+        "Customer view: good / (good + bad) of all attempts. Timeouts, refused connections, DNS and TLS failures are bad. "
+        "Time without data is neither good nor bad; coverage says how much of it there was."
+    ),
+    (
+        "Request availability: the same for requests that got a response, which are all that servers can count. Both have a "
+        "95 % Jeffreys interval. Throttled requests and customers' mistakes count in neither."
+    ),
+    (
+        "The counts of canaries, customers and servers are never added. An SDK's retry is a further attempt; whole calls, "
+        "with their retries, are counted separately. A canary's retries do not count."
+    ),
+    (
+        "Results from a canary host that reported itself unhealthy are left out. For a canary, every response that a "
+        "correct request should not get is a failure, including a 4xx."
+    ),
+    "“Not enough evidence” means that this many requests cannot tell whether the objective was met; it is not a pass.",
+    "The error budget is the failures that the objective allows in the 30 days up to the end of the period.",
+    "The slowest hour has the highest mean time of successful responses. Times are the upper bounds of histogram buckets.",
+    "An outage lasts from its first failure until the service works again. Sums of outages leave out time without data.",
+)
+
+
+def uptime_notes(lines: Iterable[ServiceUptime], inventory: Inventory) -> tuple[str, ...]:
+    """Return the notes on uptime, with one on the interval of probes where that matters for an objective."""
+    delays = [
+        check.interval_seconds
+        for line in lines
+        if line.service in inventory.services
+        for check in inventory.services[line.service].checks.values()
+        if check.interval_seconds > NOTABLE_DELAY * (line.downtime_allowed_seconds or 0)
+    ]
+    if not delays:
+        return UPTIME_NOTES
+    late = f"An outage's start and end are seen up to one interval late, here up to {duration(max(delays))}."
+    return *UPTIME_NOTES, f"{late} That can decide a close verdict; probe more often to narrow it."
+
+
+def accounting_notes(sla: str | None) -> tuple[str, ...]:
+    """Return the report's closing notes, with the note on the SLA view if ``sla`` names an agreement."""
+    return (_SLA_NOTE, *_GENERAL_NOTES) if sla else _GENERAL_NOTES

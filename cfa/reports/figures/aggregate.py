@@ -1,0 +1,286 @@
+"""Aggregate request counts by scope and five-minute interval, for the availability report (pure).
+
+A scope is the thing measured, such as the region, a zone, a service or a table. Counts from different vantages
+(canaries, customers, servers) are kept apart. :mod:`cfa.reports.generating.build` turns the result into availability figures.
+
+The input comes from the ledger, the collector's database, in any order and in any number of chunks. The ledger groups
+the same requests in two ways: by table, and by "cell", which is a zone and an endpoint. Each interval has a version,
+which is 0 until its counts are final. An exclusion is an operator's order to leave certain counts out of reports.
+"""
+
+import hashlib
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache, partial, reduce
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.reports.figures.interval_counts import Mask, ScopeCounts
+from cfa.reports.model.report import source_name
+from fivenines_core.model.subject import is_check, service_of_key
+from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
+
+ScopeKey = tuple[str, str, str, str]
+"""A tuple of vantage, scope kind, scope and level. The level is single attempts, or calls with their retries.
+
+The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table`` and ``endpoint``.
+Services add ``service``, ``check`` and ``part`` (a component: all counts under one name, such as ``shop/orders``).
+"""
+
+
+class IntervalAggregator:
+    """An accumulator of counts per scope and interval, fed in chunks through :meth:`add_totals`.
+
+    Memory grows with scopes × intervals, not with rows. Rows from untrusted (``recused``) canary hosts and rows removed
+    by an exclusion are counted separately and left out. Server counts are taken from routers only, because storage
+    nodes count the same requests again. Arrays have an entry for each of ``starts``.
+
+    * ``starts``, ``excluded``: the report's intervals, and those to leave out entirely.
+    * ``scopes``: the main result, the counts by scope and interval.
+    * ``cells``: the intervals in which canaries probed, by (zone, endpoint) and operation.
+    * ``operations``: all operations probed on each endpoint.
+    * ``attempts``, ``unobserved``: by (zone, endpoint), the probes made, and the probes missed for each reason.
+    * ``left_out``: by scope kind, the number of names that :meth:`select_worst_names` did not select.
+    """
+
+    def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
+        self.starts = starts
+        self.excluded: Mask = np.isin(starts, list(excluded))
+        no_intervals = partial(self.any_of, ())
+        self.scopes: dict[ScopeKey, ScopeCounts] = defaultdict(partial(ScopeCounts, len(starts)))
+        self.cells: dict[tuple[str, str], dict[str, Mask]] = defaultdict(partial(defaultdict, no_intervals))
+        self.operations: dict[str, set[str]] = defaultdict(set)
+        self.attempts: Counter[tuple[str, str]] = Counter()
+        self.unobserved: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+        self.rows_by_version: Counter[int] = Counter()
+        self.rows = 0
+        self.recused_rows = 0
+        self.excluded_attempts: Counter[str] = Counter()
+        self.exclusion_starts: dict[ScopeKey, Mask] = defaultdict(no_intervals)
+        """The intervals that an exclusion removed entirely or in part, by scope."""
+        self.left_out: dict[str, int] = {}
+        self.latency: dict[TotalKey, Ints] = {}
+        """Good responses by latency bucket, where latency was measured."""
+        self._sums: dict[str, NamedSums] = defaultdict(NamedSums)
+        self._excluded_sums: dict[str, NamedSums] = defaultdict(partial(NamedSums, excluded=True))
+        self._newest_versions: dict[str, Ints] = defaultdict(lambda: np.zeros(len(starts), np.int64))
+        self._unsealed: dict[str, Mask] = defaultdict(no_intervals)
+        self._digest = 0
+
+    def add_totals(self, cells: Totals, tables: Totals) -> None:
+        """Add two groupings of the same attempts: ``cells`` by zone and endpoint, and ``tables`` by table."""
+        cells, tables = (self._within_period(totals) for totals in (cells, tables))
+        for kind, names in _names_by_kind(tables.keys).items():
+            self._sums[kind].add(tables, names)
+            self._excluded_sums[kind].add(tables, names)
+        self.rows += len(cells.key)
+        self.rows_by_version.update(cells.version.tolist())
+        intervals = self._indexes_of(cells.start)
+        counted: dict[ScopeKey, list[Ints]] = defaultdict(list)
+        for number, rows in _rows_by_number(cells.key):
+            key, counts = cells.keys[number], cells.counts[:, rows]
+            self._digest += _sum_of_hashes(key, cells.start[rows], cells.version[rows], counts)
+            for scope in self._add_cell(key, intervals[rows], cells.version[rows], counts):
+                counted[scope].append(rows)
+        for scope, parts in counted.items():
+            rows = np.concatenate(parts)
+            self.scopes[scope].add(intervals[rows], cells.counts[:, rows])
+
+    def _within_period(self, totals: Totals) -> Totals:
+        is_inside = (totals.start >= self.starts.start) & (totals.start < self.starts.stop)
+        return totals if is_inside.all() else totals.take(is_inside)
+
+    def _indexes_of(self, starts: Ints) -> Ints:
+        return (starts - self.starts.start) // self.starts.step
+
+    def add_latency(self, totals: Totals) -> None:
+        """Add the latency histograms of good responses."""
+        sums = np.zeros((len(totals.keys), len(totals.counts)), dtype=np.int64)
+        np.add.at(sums, totals.key, totals.counts.T)
+        for key, buckets in zip(totals.keys, sums, strict=True):
+            if not (key.recused or key.excluded or key.level is Level.CONFIRM) and buckets.any():
+                self.latency[key] = self.latency.get(key, 0) + buckets
+
+    def _add_cell(self, key: TotalKey, intervals: Ints, versions: Ints, counts: Ints) -> list[ScopeKey]:
+        """Record one key's rows of the grouping by zone and endpoint, and return the scopes in which they count."""
+        if key.level is Level.CONFIRM:
+            return []
+        vantage = key.vantage.value
+        if key.excluded:
+            self.excluded_attempts[source_name(vantage, key.level.value)] += int(counts.sum())
+        elif key.recused:
+            self.recused_rows += len(intervals)
+        if key.recused or key.at_node:
+            return []
+        self._record_coverage(key, intervals, counts)
+        scopes = [(vantage, kind, scope, key.level.value) for kind, scope in _scopes_of(key)]
+        if key.excluded:
+            for scope in scopes:
+                self.exclusion_starts[scope][intervals] = True
+            return []
+        np.maximum.at(self._newest_versions[vantage], intervals, versions)
+        self._unsealed[vantage][intervals[versions == 0]] = True
+        return scopes
+
+    def select_worst_names(self, limit: int) -> None:
+        """Add to ``scopes`` the ``limit`` services with the most failures, and likewise for components and tables."""
+        for kind, sums in self._sums.items():
+            keys, name_count = sums.worst(limit)
+            self.left_out[kind] = max(0, name_count - limit)
+            for (vantage, level, name), starts, counts in sums.rows(keys):
+                if level != Level.CONFIRM.value:
+                    self.scopes[vantage, kind, name, level].add(self._indexes_of(starts), counts)
+            for (vantage, level, name), starts, _ in self._excluded_sums[kind].rows(keys):
+                self.exclusion_starts[vantage, kind, name, level][self._indexes_of(starts)] = True
+
+    def versions(self, vantage: str) -> Ints:
+        """Return the ledger's version of each interval, which is 0 until all of the vantage's counts are final."""
+        return np.where(self._unsealed[vantage], 0, self._newest_versions[vantage])
+
+    def excluded_intervals(self) -> Mask:
+        """Return the intervals in which exclusions removed all of the region's counts."""
+        removed = self.any_of(mask for key, mask in self.exclusion_starts.items() if key[1] == "region")
+        counted = self.any_of(counts.has_data for key, counts in self.scopes.items() if key[1] == "region")
+        return self.excluded | (removed & ~counted)
+
+    def excluded_intervals_of(self, key: ScopeKey) -> Mask:
+        """Return the intervals in which exclusions removed all of one scope's counts."""
+        if key not in self.exclusion_starts:
+            return self.excluded
+        return self.excluded | (self.exclusion_starts[key] & ~self.scopes[key].has_data)
+
+    def any_of(self, masks: Iterable[Mask]) -> Mask:
+        """Return the intervals that any of the masks marks."""
+        return reduce(np.logical_or, masks, np.zeros(len(self.starts), dtype=np.bool_))
+
+    def add_unobserved(self, rows: Iterable[UnobservedRow]) -> None:
+        """Add the planned probes that were not sent or whose results were untrusted."""
+        for row in rows:
+            if row.start in self.starts:
+                self.unobserved[row.zone, row.endpoint][row.reason] += row.count
+
+    @property
+    def digest(self) -> str:
+        """The sum of the rows' SHA-256 hashes, which does not depend on the order of the rows."""
+        return f"{self._digest % 2**256:064x}"
+
+    def _record_coverage(self, key: TotalKey, intervals: Ints, counts: Ints) -> None:
+        """Record canary attempts for the coverage table, even if an exclusion removed their results."""
+        attempts = counts.sum(axis=0)
+        is_attempt = key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT
+        if is_attempt and key.endpoint is not None and attempts.any():
+            zone_and_endpoint = (key.zone or "", key.endpoint)
+            self.operations[key.endpoint].add(key.operation.value)
+            self.cells[zone_and_endpoint][key.operation.value][intervals[attempts > 0]] = True
+            self.attempts[zone_and_endpoint] += int(attempts.sum())
+
+
+def _rows_by_number(numbers: NDArray[np.integer]) -> Iterator[tuple[int, Ints]]:
+    """Yield each distinct number, and the indexes at which it occurs."""
+    order = np.argsort(numbers, kind="stable")
+    firsts = np.flatnonzero(np.diff(numbers[order], prepend=-1))
+    return zip(numbers[order[firsts]].tolist(), np.split(order, firsts)[1:], strict=True)
+
+
+def _sum_of_hashes(key: TotalKey, starts: Ints, versions: Ints, counts: Ints) -> int:
+    """Sum the SHA-256 hashes of the JSON ``[key, start, version, [[outcome, count], …]]`` of each of a key's rows."""
+    head = b"[%b," % msgspec.json.encode(key)
+    tails = map(_encode_tail, zip(versions.tolist(), *counts.tolist(), strict=True))
+    return sum(
+        int.from_bytes(hashlib.sha256(b"%b%d%b" % (head, start, tail)).digest())
+        for start, tail in zip(starts.tolist(), tails, strict=True)
+    )
+
+
+@lru_cache(maxsize=4096)  # most rows of a check are alike
+def _encode_tail(version_and_counts: tuple[int, ...]) -> bytes:
+    version, *counts = version_and_counts
+    pairs = sorted((outcome, count) for outcome, count in zip(OUTCOMES, counts, strict=True) if count)
+    return b",%d,%b]" % (version, msgspec.json.encode(pairs))
+
+
+def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
+    yield "region", ""
+    yield "side", key.operation.side
+    if key.zone:
+        yield "zone", key.zone
+    if key.endpoint is not None:
+        yield "check" if is_check(key.operation) else "endpoint", key.endpoint
+
+
+NameKey = tuple[str, str, str]
+"""A tuple of vantage, level and name."""
+
+
+def _names_by_kind(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
+    """Return, for each scope kind, the name under which each key is counted, or None if it is of another kind."""
+    tables_and_services = [(key.table, service_of_key(key)) for key in keys]
+    return {
+        "service": [service for _, service in tables_and_services],
+        "part": [table if service else None for table, service in tables_and_services],
+        "table": [None if service else table for table, service in tables_and_services],
+    }
+
+
+_BAD = np.array([outcome in BAD for outcome in Outcome])
+
+
+class NamedSums:
+    """Counts by table or service name, held in arrays until the report knows which of thousands of names to show.
+
+    Pass chunks of time to :meth:`add`. Counts that are untrusted or were taken at a storage node are skipped. So are
+    counts removed by an exclusion, unless ``excluded`` is set, in which case only those are kept.
+    """
+
+    def __init__(self, *, excluded: bool = False) -> None:
+        self._excluded = excluded
+        self._indexes: dict[NameKey, int] = {}
+        self._chunks: list[tuple[NDArray[np.int32], Ints, NDArray[np.integer]]] = []
+
+    def add(self, totals: Totals, names: Sequence[str | None]) -> None:
+        """Add per-table sums, each key under its entry in ``names``. Keys whose name is None are skipped."""
+        numbers = np.array(
+            [self._index_of(key, name) for key, name in zip(totals.keys, names, strict=True)], dtype=np.int64
+        )
+        number = numbers[totals.key] if len(totals.keys) else totals.key
+        chosen = np.flatnonzero(number >= 0)
+        if not len(chosen):
+            return
+        order = chosen[np.lexsort((totals.start[chosen], number[chosen]))]
+        number, start = number[order], totals.start[order]
+        firsts = np.flatnonzero(np.diff(number, prepend=-1) | np.diff(start, prepend=-1))
+        sums = np.add.reduceat(totals.counts[:, order], firsts, axis=1)
+        narrow = np.min_scalar_type(-sums.max() - 1)
+        self._chunks.append((number[firsts].astype(np.int32), start[firsts], sums.astype(narrow)))
+
+    def _index_of(self, key: TotalKey, name: str | None) -> int:
+        if not name or key.recused or key.at_node or key.excluded != self._excluded:
+            return -1
+        return self._indexes.setdefault((key.vantage.value, key.level.value, name), len(self._indexes))
+
+    def worst(self, limit: int) -> tuple[list[NameKey], int]:
+        """Return the keys of the ``limit`` names with the most bad attempts, and the total number of names.
+
+        A name is ranked by its highest count from any source. Ties are broken alphabetically.
+        """
+        bad = np.zeros(len(self._indexes), dtype=np.int64)
+        for number, _, counts in self._chunks:
+            bad += np.bincount(number, weights=counts[_BAD].sum(axis=0), minlength=len(bad)).astype(np.int64)
+        by_name: dict[str, int] = {}
+        for (_, _, name), count in zip(self._indexes, bad.tolist(), strict=True):
+            by_name[name] = max(by_name.get(name, 0), count)
+        shown = set(sorted(by_name, key=lambda name: (-by_name[name], name))[:limit])
+        return [key for key in self._indexes if key[2] in shown], len(by_name)
+
+    def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, Ints, NDArray[np.integer]]]:
+        """Yield these keys with the interval starts and the counts by outcome of their rows, a chunk at a time."""
+        by_number = {self._indexes[key]: key for key in keys if key in self._indexes}
+        for numbers, starts, counts in self._chunks:
+            chosen = np.flatnonzero(np.isin(numbers, list(by_number)))
+            for number, rows in _rows_by_number(numbers[chosen]):
+                yield by_number[number], starts[chosen[rows]], counts[:, chosen[rows]]

@@ -1,0 +1,117 @@
+"""Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure)."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict, replace
+from functools import cache
+from itertools import pairwise
+
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.services.book import UptimeBook
+from cfa.services.estimate import CHECKS
+from cfa.services.uptime import DowntimeRow
+from cfa.statistics.spans import clip
+
+MIN_EXPLAINED = 0.5
+"""A needed service is the cause of an outage if it was down for this fraction of it."""
+
+
+def add_uptime(
+    report: Report, book: UptimeBook, services: Sequence[str], objective_of: Callable[[str], float]
+) -> Report:
+    """Return the report with the uptime of ``services``. Unconfigured ones are listed only if they were watched."""
+    join = _Join(report, book)
+    lines = [join.uptime(name, objective_of(name)) for name in services]
+    lines = [line for line in lines if line.watched_seconds or line.service in book.inventory.services]
+    lines.sort(key=lambda line: (line.removed, 1 if (left := line.downtime_budget_remaining) is None else left))
+    rows = [row for line in lines for row in join.rows(line.service)]
+    recorded = defaultdict(list)
+    for row in rows:
+        if row.is_recorded:
+            recorded[row.incident, row.service].append(row)
+    incidents, names = [], set(services)
+    for incident in report.incidents:
+        outages = list[Outage]()
+        for name in dict.fromkeys(outage.service for outage in incident.outages):
+            own = incident.outages_of(name)
+            outages += join.charge(own, recorded[incident.id, name]) if name in names else own
+        incidents.append(replace(incident, outages=tuple(outages)))
+    titles = report.titles | {
+        name: title for row in rows for name in row.caused_by if (title := book.inventory.title_of(name)) != name
+    }
+    return replace(report, titles=titles, uptime=tuple(lines), downtime=tuple(rows), incidents=tuple(incidents))
+
+
+class _Join:
+    def __init__(self, report: Report, book: UptimeBook) -> None:
+        self._book, self._timeline, self._span = book, cache(book.timeline), (report.start, report.end)
+        self._incidents = {incident.id: incident for incident in report.incidents}
+        self._failures: dict[str, list[Outage]] = defaultdict(list)
+        for outage in report.outages:
+            incident = self._incidents[outage.incident]
+            if incident.severity == "page" and incident.category == "availability" and not incident.is_job:
+                self._failures[outage.service].append(outage)
+
+    def uptime(self, service: str, objective: float) -> ServiceUptime:
+        timeline = self._timeline(service)
+        return ServiceUptime(
+            **asdict(timeline.uptime(*self._span, objective)),
+            service=service,
+            objective=objective,
+            removed=self._is_removed(service),
+            planned=tuple(clip(timeline.planned, *self._span)),
+        )
+
+    def _is_removed(self, service: str) -> bool:
+        """Request counters need no configuration, and nor do the checks of a canary that has its own."""
+        book = self._book
+        if not book.inventory.services or service in book.inventory.services:
+            return False
+        watched = book.record.watched.services.get(service)
+        return watched[-1][1] < book.at if watched else CHECKS in book.shares.services.get(service, ())
+
+    def rows(self, service: str) -> Iterator[Downtime]:
+        for row in self._timeline(service).rows(*self._span):
+            own = Downtime(**asdict(row), caused_by=self._causes(row))
+            if incident := self._incident_of(row) if own.is_recorded else self._page_during(row):
+                summary = row.summary or incident.title or incident.summary
+                own = replace(own, incident=incident.id, summary=summary, updates=incident.updates)
+            yield own
+
+    def _incident_of(self, row: DowntimeRow) -> ReportedIncident | None:
+        incident = self._incidents.get(row.incident or "")
+        return self._incidents.get(incident.folded_into or "", incident) if incident else None
+
+    def _page_during(self, row: DowntimeRow) -> ReportedIncident | None:
+        during = (outage for outage in self._failures[row.service] if outage.overlaps(row.began_at, row.ended_at))
+        return next((self._incidents[outage.incident] for outage in during), None)
+
+    def _causes(self, row: DowntimeRow) -> tuple[str, ...]:
+        """Return the needed services that were down too, except those that one of the others explains."""
+        needed_by, down = self._book.inventory.needed_by, set()
+        for name in needed_by(row.service):
+            own = self._timeline(name).uptime(row.began_at, row.ended_at, 1.0)
+            if (own.downtime_seconds or 0) + own.planned_downtime_seconds > MIN_EXPLAINED * row.downtime_seconds:
+                down.add(name)
+        return tuple(sorted(name for name in down if not needed_by(name) & down))
+
+    def charge(self, outages: Sequence[Outage], rows: Sequence[Downtime]) -> Iterator[Outage]:
+        """Divide a service's downtime in one incident among its outages: each gets all until the next begins."""
+        inside = sorted(
+            (n for n, one in enumerate(outages) if one.overlaps(*self._span)), key=lambda n: outages[n].began_at
+        )
+        parts: dict[int, Sequence[DowntimeRow]] = dict.fromkeys(inside, rows)
+        if rows and len(inside) > 1:
+            start, end = self._span
+            edges = (start, *(max(start, outages[number].began_at // 1) for number in inside[1:]), end)
+            incident, timeline = self._incident_of(rows[0]), self._timeline(rows[0].service)
+            for number, span in zip(inside, pairwise(edges), strict=True):
+                parts[number] = [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
+        for number, outage in enumerate(outages):
+            own = parts.get(number, ())
+            yield replace(
+                outage,
+                downtime_seconds=sum((row.downtime_seconds for row in own), 0.0),
+                planned_downtime_seconds=sum((row.planned_downtime_seconds for row in own), 0.0),
+            )

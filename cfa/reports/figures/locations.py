@@ -1,0 +1,81 @@
+"""Sum the report's probes by service and location, and find the time that each location did not observe (pure)."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from math import ceil
+
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.config.slow import SlowObjective
+from cfa.reports.model.report import LocationLine
+from cfa.statistics.by_location import figures_by_location
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.location_counts import WIDTH, location_counts, service_and_location
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.service_points import ALL_SERVICES, STORE
+from fivenines_core.wire.totals import Ints, Totals, sort_order, sum_groups
+
+
+class LocationSums:
+    """Each service's counts from each location over the intervals in ``starts``, and which of those have results."""
+
+    def __init__(self, starts: range) -> None:
+        self._starts = starts
+        self._counts: dict[str, dict[str, Ints]] = defaultdict(lambda: defaultdict(lambda: np.zeros(WIDTH, np.int64)))
+        self._has_results: dict[tuple[str, str], NDArray[np.bool_]] = defaultdict(lambda: np.zeros(len(starts), bool))
+
+    def add(self, totals: Totals) -> None:
+        """Add a chunk of totals of the kind ``locations``."""
+        counts = location_counts(totals)
+        is_inside = (totals.start >= self._starts.start) & (totals.start < self._starts.stop)
+        order = sort_order(totals.key, totals.start)
+        order = order[(is_inside & counts[:2].any(axis=0))[order]]
+        firsts = np.flatnonzero(np.diff(totals.key[order], prepend=-1))
+        intervals = np.split((totals.start[order] - self._starts.start) // INTERVAL_SECONDS, firsts)[1:]
+        for key, sums, own in zip(
+            totals.key[order[firsts]], sum_groups(counts, order, firsts).T, intervals, strict=True
+        ):
+            if (line := service_and_location(totals.keys[key])) and line[0] != STORE:
+                for service in (line[0], ALL_SERVICES):
+                    self._counts[service][line[1]] += sums
+                    self._has_results[service, line[1]][own] = True
+
+    def lines(self, inventory: Inventory, slow: Mapping[str, SlowObjective]) -> Iterator[LocationLine]:
+        """Yield the lines of all services together, then those of each, for the locations that probed or were to."""
+        for service, counts in sorted(self._counts.items()):
+            limit_ms = slow[service].limit_ms if service in slow else None
+            for row in figures_by_location(counts, inventory, service or None, limit_ms):
+                if row.assigned or row.availability is not None:
+                    reach = ceil(_shortest_interval(inventory, service, row.location) / INTERVAL_SECONDS)
+                    unobserved = _count_unobserved(self._has_results[service, row.location], reach)
+                    yield LocationLine(
+                        scope_kind="service" if service else "all",
+                        scope=service,
+                        location=row.location,
+                        n=row.good + row.bad,
+                        bad=row.bad,
+                        ratio=row.availability,
+                        p50_ms=row.p50_ms,
+                        p99_ms=row.p99_ms,
+                        unobserved_minutes=unobserved * INTERVAL_SECONDS // 60,
+                    )
+
+
+def _shortest_interval(inventory: Inventory, service: str, location: str) -> float:
+    """Return the seconds between a location's probes of a service, or of any service."""
+    names = inventory.services if service == ALL_SERVICES else inventory.services.keys() & {service}
+    checks = (check for name in names for check in inventory.services[name].checks.values())
+    return min(
+        (check.interval_seconds for check in checks if not check.locations or location in check.locations),
+        default=INTERVAL_SECONDS,
+    )
+
+
+def _count_unobserved(has_results: NDArray[np.bool_], reach: int) -> int:
+    """Count the intervals without a result. A result holds for ``reach`` intervals, until the next probe is due."""
+    observed = np.flatnonzero(has_results)
+    if not observed.size:
+        return len(has_results)
+    gaps = np.diff(observed, prepend=-1, append=len(has_results))
+    return int(np.maximum(gaps - reach, 0).sum())

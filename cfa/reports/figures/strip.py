@@ -1,0 +1,80 @@
+"""Draw a period's five-minute intervals as an inline SVG strip chart, one row per day, coloured by failures (pure)."""
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+import numpy as np
+
+from cfa.reports.figures.interval_counts import Mask
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import IntervalRun
+from fivenines_core.wire.totals import Ints
+
+SHADES = {
+    "good": ("#62b98a", "no failure"),
+    "faint": ("#d9c94a", "≤ 0.1 % failed"),
+    "light": ("#eda93b", "≤ 1 %"),
+    "strong": ("#dd6b30", "≤ 10 %"),
+    "dark": ("#b3202c", "> 10 %"),
+    "none": ("#cfd3d8", "no data"),
+    "excluded": ("#8fa9d6", "excluded"),
+}
+"""The colour and legend text of each shade. Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG."""
+_HOUR, _ROW, _BAR, _LEFT, _TOP, _RIGHT = 30, 20, 16, 84, 18, 76
+
+
+def shade(good: int, bad: int) -> str:
+    """Return the shade for the failure ratio of an interval or day: five steps, about an order of magnitude each."""
+    if good + bad == 0:
+        return "none"
+    steps = ((0.0, "good"), (0.001, "faint"), (0.01, "light"), (0.1, "strong"))
+    return next((name for bound, name in steps if bad / (good + bad) <= bound), "dark")
+
+
+def merge_runs(starts: range, good: Ints, bad: Ints, is_excluded: Mask | None = None) -> tuple[IntervalRun, ...]:
+    """Merge consecutive intervals of the same shade into runs. The arrays have an entry for each of ``starts``."""
+    names = np.array(["none", "good"], dtype=object)[np.sign(good)]
+    for index in np.flatnonzero(bad).tolist():
+        names[index] = shade(int(good[index]), int(bad[index]))
+    if is_excluded is not None:
+        names[is_excluded] = "excluded"
+    edges = [0, *(np.flatnonzero(names[1:] != names[:-1]) + 1).tolist(), len(starts)] if starts else []
+    runs = []
+    for first, end in pairwise(edges):
+        failed = int(bad[first:end].sum())
+        total = int(good[first:end].sum()) + failed
+        runs.append(IntervalRun(starts[first], starts[end - 1] + starts.step, names[first], total, failed))
+    return tuple(runs)
+
+
+def strip(all_runs: Sequence[IntervalRun], period: Period, day_labels: Sequence[str] = ()) -> str:
+    """Return the period's SVG, with one of ``day_labels`` at the end of each day's row. The future stays blank."""
+    days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
+    elements = [svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
+    for number, day in enumerate(days):
+        y = _TOP + number * _ROW
+        elements += [svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
+        elements += [svg_text(width, y + 12, figure, "end") for figure in day_labels[number : number + 1]]
+    return (
+        f'<svg class="strip" viewBox="0 0 {width} {_TOP + len(days) * _ROW}" role="img" font-family="sans-serif"'
+        f' aria-label="Availability by five-minute interval">{"".join(elements)}</svg>'
+    )
+
+
+def svg_text(x: float, y: float, text: str, anchor: str = "start") -> str:
+    """Return a label. ``text`` is not escaped, so it must not come from users."""
+    return f'<text x="{x:g}" y="{y:g}" font-size="12" fill="#5c646d" text-anchor="{anchor}">{text}</text>'
+
+
+def _svg_bars(all_runs: Sequence[IntervalRun], day: Period, y: int) -> Iterator[str]:
+    """Yield the rectangles of one day's row. A day of 23 or 25 hours fills the same width."""
+    scale = 24 * _HOUR / (day.end - day.start)
+    for run in all_runs:
+        start, end = max(run.start, day.start), min(run.end, day.end)
+        if start < end:
+            tooltip = f"{run.bad:,} of {run.n:,} failed" if run.bad else SHADES[run.shade][1]
+            yield (
+                f'<rect x="{_LEFT + (start - day.start) * scale:g}" y="{y}" width="{(end - start) * scale:g}" height="{_BAR}"'
+                f' fill="{SHADES[run.shade][0]}"><title>{day.local(run.start):%a %H:%M} to {day.local(run.end):%a %H:%M}:'
+                f" {tooltip}</title></rect>"
+            )

@@ -1,0 +1,194 @@
+"""Compute the report's longer-range statistics: totals per name, recent weeks, error budget, slowest hour (pure).
+
+These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.figures.aggregate`. The input is
+read in chunks from the ledger, the collector's database of request counts. The sums are kept per ``ScopeKey``, a tuple
+of (who counted, kind of scope, name of the service or table, attempts or calls).
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+
+import numpy as np
+
+from cfa.config.slow import SlowObjective
+from cfa.reports.figures.aggregate import IntervalAggregator, ScopeKey
+from cfa.reports.figures.locations import LocationSums
+from cfa.reports.figures.strip import merge_runs
+from cfa.reports.figures.trend_counts import TrendCounts
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
+from cfa.reports.model.sla import verdict_from_counts
+from cfa.reports.model.trend_model import DEFAULT_WEEKS
+from cfa.services.budget import full_budget_remaining
+from cfa.services.counting import bad_outcomes, is_counted
+from cfa.statistics.objective import budget_remaining
+from fivenines_core.model.subject import service_of_key
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.latency_limit import latency_bounds
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.totals import Ints, Totals
+
+BUDGET_SECONDS = 30 * 86400
+WEEKS = 4
+_BOUNDS_MS = np.array([*LATENCY_BOUNDS_MS, 2 * LATENCY_BOUNDS_MS[-1]])
+
+ObjectiveOf = Callable[[str, str], float]
+
+
+class TimeBins:
+    """Request counts summed into time bins, whose boundaries are ``edges``. Only the given scope ``kinds`` are kept."""
+
+    def __init__(self, edges: Iterable[int], *kinds: str) -> None:
+        self.edges, self._kinds = sorted(set(edges)), kinds
+        self.sums: dict[ScopeKey, Ints] = {}
+
+    def add(self, totals: Totals, *, as_region: bool = False) -> None:
+        """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`.
+
+        The region is counted from sums by cell. With ``as_region``, these sums by table stand in for them.
+        """
+        if not len(totals.key) or totals.start.max() < self.edges[0]:
+            return
+        keyed_scopes = list(self._scopes(totals, as_region or totals.kind == "cells"))
+        numbers = np.unique([number for number, _ in keyed_scopes]).astype(np.int64)
+        positions = np.full(len(totals.keys), -1)
+        positions[numbers] = np.arange(len(numbers))
+        bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
+        rows = (bin_indexes >= 0) & (bin_indexes < len(self.edges) - 1) & (positions[totals.key] >= 0)
+        sums = np.zeros((len(totals.counts), len(numbers), len(self.edges) - 1), dtype=np.int64)
+        flat_indexes = positions[totals.key[rows]] * sums.shape[2] + bin_indexes[rows]
+        for column, counts in zip(sums, totals.counts, strict=True):
+            if counts.any():
+                np.add.at(column.reshape(-1), flat_indexes, counts[rows])
+        for number, scope in keyed_scopes:
+            if (scope_sums := sums[:, positions[number]].T).any():
+                self.sums[scope] = self.sums.get(scope, 0) + scope_sums
+
+    def _scopes(self, totals: Totals, is_region: bool) -> Iterator[tuple[int, ScopeKey]]:
+        """Yield (index in ``totals.keys``, scope) for each scope that a ledger key counts towards."""
+        for number, key in enumerate(totals.keys):
+            if not is_counted(key):
+                continue
+            service = service_of_key(key)
+            names = {"region": "" if is_region else None, "service": service}
+            if key.table and key.table != service:
+                names["part" if service else "table"] = key.table
+            for kind in self._kinds:
+                if (name := names.get(kind)) is not None:
+                    yield number, (key.vantage.value, kind, name, key.level.value)
+
+    def good_and_bad(self, key: ScopeKey, start: int, end: int) -> tuple[int, int]:
+        """Return the good and bad counts between two edges."""
+        if key not in self.sums:
+            return 0, 0
+        between = self.sums[key][self.edges.index(start) : self.edges.index(end)]
+        counts = dict(zip(OUTCOMES, between.sum(axis=0).tolist(), strict=True))
+        return counts[Outcome.SUCCESS], sum(counts[outcome] for outcome in bad_outcomes(key[0]))
+
+
+class ReportBins:
+    """The time bins of one report.
+
+    ``period_totals`` has one bin for the whole period. ``recent`` has bins for the last four weeks and the 30-day
+    error budget, from ``since`` onwards. ``hours`` has a latency histogram for each hour. ``trends`` reaches further back.
+    ``locations`` has the period's probes by service and location.
+    """
+
+    def __init__(self, period: Period, until: int) -> None:
+        self.period, self.until = period, until
+        self.weeks = Period.week_of(max(period.start, until - 1), period.zone).weeks(WEEKS)
+        self.since = until - BUDGET_SECONDS
+        self.period_totals = TimeBins((period.start, until), "service", "part", "table")
+        self.recent = TimeBins((self.since, *(week.start for week in self.weeks), until), "service", "region")
+        self.hours = TimeBins((*range(period.start, until, 3600), until), "service")
+        self.trends = TrendCounts(until, DEFAULT_WEEKS, period.zone)
+        self.locations = LocationSums(range(period.start, until, INTERVAL_SECONDS))
+
+    def add(self, *chunks: Totals) -> None:
+        """Add ledger sums of any kind to the bins that use them."""
+        for chunk in chunks:
+            for bins in (self.hours,) if chunk.kind == "latency" else (self.period_totals, self.recent):
+                bins.add(chunk)
+            if chunk.kind == "tables":
+                self.trends.add(chunk)
+
+    def add_earlier(self, totals: Totals) -> None:
+        """Add sums from before the period, either by table or by cell."""
+        self.recent.add(totals, as_region=True)
+        self.trends.add(totals)
+
+    @property
+    def has_services(self) -> bool:
+        """True if counts of any service have been added."""
+        return any(key[1] == "service" for key in self.period_totals.sums)
+
+
+def worst_first(line: AvailabilityFigure | TotalLine) -> tuple[int, float, str]:
+    """Return a sort key: missed objectives first, then unobserved ones, each by the fraction of error budget spent."""
+    rank = ("breach", "unobserved", "not_enough_evidence", "ok").index(line.verdict)
+    return rank, -line.bad / max(line.n, 1) / max(1 - line.objective, 1e-12), line.scope
+
+
+def total_lines(bins: ReportBins, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
+    """Return a line for each name and source, worst first. Each of ``services`` gets one even without requests."""
+    unseen = set(services) - {key[2] for key in bins.period_totals.sums if key[1] == "service"}
+    lines = []
+    for key in (*sorted(bins.period_totals.sums), *(("canary", "service", name, "attempt") for name in unseen)):
+        good, bad = bins.period_totals.good_and_bad(key, bins.period.start, bins.until)
+        objective = objective_of(key[1], key[2])
+        lines.append(
+            TotalLine(
+                vantage=key[0],
+                level=key[3],
+                scope_kind=key[1],
+                scope=key[2],
+                n=good + bad,
+                bad=bad,
+                ratio=good / (good + bad) if good + bad else None,
+                objective=objective,
+                verdict=verdict_from_counts(good, bad, objective),
+            )
+        )
+    return tuple(sorted(lines, key=worst_first))
+
+
+def build_summaries(
+    aggregator: IntervalAggregator,
+    bins: ReportBins,
+    objective_of: ObjectiveOf,
+    budgets: Mapping[str, float],
+    slow: Mapping[str, SlowObjective],
+) -> Iterator[ScopeSummary]:
+    """Yield the summary of the region and of each service that has a page, each from its preferred source.
+
+    ``budgets`` holds the failed probes that each service is allowed in 30 days.
+    """
+    keys = [key for key in aggregator.scopes if key[1] in ("service", "region")]
+    keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
+    for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
+        weeks = {week.name: bins.recent.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
+        month, allowed = bins.recent.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
+        hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
+        slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
+        counts = aggregator.scopes[key].by_interval()
+        budget = budgets.get(scope) if (key[0], kind, key[3]) == ("canary", "service", "attempt") else None
+        bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
+        yield ScopeSummary(
+            vantage=key[0],
+            level=key[3],
+            scope_kind=kind,
+            scope=scope,
+            budget_left=budget_remaining(*month, allowed) if allowed else None,
+            full_budget_left=full_budget_remaining(month[1], budget) if budget else None,
+            weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
+            runs=merge_runs(aggregator.starts, counts.good, counts.bad, aggregator.excluded_intervals_of(key)),
+            slowest_hour=bins.hours.edges[slowest] if hours.any() else None,
+            slowest_p99_ms=_p99_ms(hours[slowest], bounds),
+            p99_ms=_p99_ms(hours.sum(axis=0), bounds),
+        )
+
+
+def _p99_ms(buckets: Ints, bounds: tuple[float, ...]) -> float | None:
+    index = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
+    return (*bounds, None)[index] if buckets.any() else None

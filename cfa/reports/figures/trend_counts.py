@@ -1,0 +1,126 @@
+"""Sum the ledger's five-minute counts by week, by day and by hour of the week, for trends (pure).
+
+The input arrives in chunks. Memory grows with services × weeks, not with the number of intervals.
+"""
+
+from typing import NamedTuple, Self
+
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import source_name, source_rank
+from cfa.services.counting import good_and_bad, is_counted
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.subject import is_check, service_of_key
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
+
+DAY_SECONDS = 86_400
+HOURS_PER_WEEK = 168
+GOOD, BAD = range(2)
+NO_ROW = -1
+
+
+class _Candidate(NamedTuple):
+    """A source of a service's counts. The greatest is preferred."""
+
+    last_week: int
+    quality: int
+    row: int
+    source: str
+
+
+class TrendCounts:
+    """The counts of the ``week_count`` weeks up to ``until``, and of the error budget's 30 days.
+
+    Each service and source has a *row*. Database tables that belong to no service share the service None.
+    The starts of the weeks and of the days cut time into *bins*, and the sums are indexed by row, good or bad, and bin.
+    It needs the ledger from ``since`` onwards.
+    """
+
+    def __init__(self, until: int, week_count: int, zone: str) -> None:
+        self.until = until
+        self.weeks = Period.week_of(until - 1, zone).weeks(week_count)
+        self._week_edges = [*(week.start for week in self.weeks), until]
+        self._day_edges = range(until - int(BUDGET_SECONDS), until + 1, DAY_SECONDS)
+        self._edges = np.array(sorted({*self._week_edges, *self._day_edges}))
+        self.since = int(self._edges[0])
+        self._bin_of_interval = (
+            np.searchsorted(self._edges, np.arange(self.since, until, INTERVAL_SECONDS), side="right") - 1
+        )
+        self._rows: dict[tuple[str | None, str], int] = {}
+        self._key_rows: dict[TotalKey, int] = {}
+        self._sums = np.zeros((0, 2, len(self._edges) - 1), dtype=np.int64)
+        self._bad_by_hour = np.zeros((0, HOURS_PER_WEEK), dtype=np.int64)
+        self._has_failed: NDArray[np.bool_] = np.zeros((0, week_count, HOURS_PER_WEEK), dtype=np.bool_)
+
+    def add(self, totals: Totals) -> None:
+        """Add sums by table. Sums by zone and endpoint can stand in for them, but only for the service None."""
+        self._key_rows |= {key: self._row_of(key) for key in totals.keys if key not in self._key_rows}
+        rows = np.array([self._key_rows[key] for key in totals.keys], dtype=np.int64)[totals.key]
+        self._make_room()
+        starts, (good, bad) = totals.start, good_and_bad(totals)
+        is_wanted = (rows != NO_ROW) & (starts >= self.since) & (starts < self.until)
+        if not is_wanted.any():
+            return
+        bins = self._bin_of_interval.take((starts - self.since) // INTERVAL_SECONDS, mode="clip")
+        positions = np.ravel_multi_index((rows, GOOD, bins), self._sums.shape, mode="clip")
+        np.add.at(self._sums.reshape(-1), positions, good * is_wanted)  # add.at is fast only in one dimension
+        failing = np.flatnonzero(is_wanted & (bad > 0))
+        np.add.at(self._sums[:, BAD], (rows[failing], bins[failing]), bad[failing])
+        failing = failing[starts[failing] >= self.weeks[0].start]
+        self._add_failures(rows[failing], starts[failing], bad[failing])
+
+    def merge(self, other: Self) -> None:
+        """Add the counts of another part of the same weeks."""
+        rows = [self._rows.setdefault(subject, len(self._rows)) for subject in other._rows]
+        self._make_room()
+        self._sums[rows] += other._sums
+        self._bad_by_hour[rows] += other._bad_by_hour
+        self._has_failed[rows] |= other._has_failed
+
+    def _make_room(self) -> None:
+        if (missing := len(self._rows) - len(self._sums)) > 0:
+            self._sums, self._bad_by_hour, self._has_failed = (
+                np.concatenate([array, np.zeros((missing, *array.shape[1:]), array.dtype)])
+                for array in (self._sums, self._bad_by_hour, self._has_failed)
+            )
+
+    def _row_of(self, key: TotalKey) -> int:
+        if not is_counted(key) or (key.table is None and is_check(key.operation)):
+            return NO_ROW
+        subject = service_of_key(key), source_name(key.vantage.value, key.level.value)
+        return self._rows.setdefault(subject, len(self._rows))
+
+    def _add_failures(self, rows: Ints, starts: Ints, bad: Ints) -> None:
+        distinct, indexes = np.unique(starts, return_inverse=True)
+        local_times = map(self.weeks[0].local, distinct.tolist())
+        hours = np.array([at.weekday() * 24 + at.hour for at in local_times], dtype=np.int64)[indexes]
+        np.add.at(self._bad_by_hour, (rows, hours), bad)
+        self._has_failed[rows, np.searchsorted(self._week_edges, starts, side="right") - 1, hours] = True
+
+    def preferred_rows(self) -> dict[str | None, tuple[str, int]]:
+        """Return the source and row of each service with requests: its best source in the last week that has any."""
+        candidates: dict[str | None, list[_Candidate]] = {}
+        for (service, source), row in self._rows.items():
+            if len(weeks := np.flatnonzero(self.by_week(row).any(axis=0))):
+                candidates.setdefault(service, []).append(_Candidate(int(weeks[-1]), -source_rank(source), row, source))
+        best = {service: max(found) for service, found in sorted(candidates.items(), key=lambda item: min(item[1]))}
+        return {service: (each.source, each.row) for service, each in best.items()}
+
+    def by_week(self, row: int) -> Ints:
+        """Return the good and the bad requests of each week, oldest first."""
+        return self._sum_between(row, self._week_edges)
+
+    def by_day(self, row: int) -> Ints:
+        """Return the good and the bad requests of each 24 hours of the last 30 days, oldest first."""
+        return self._sum_between(row, list(self._day_edges))
+
+    def by_hour(self, row: int) -> tuple[Ints, Ints]:
+        """Return the bad requests of each hour from Monday 00:00 on, and the number of weeks in which it had any."""
+        return self._bad_by_hour[row], self._has_failed[row].sum(axis=0)
+
+    def _sum_between(self, row: int, edges: list[int]) -> Ints:
+        sums: Ints = np.add.reduceat(self._sums[row], np.searchsorted(self._edges, edges[:-1]), axis=1)
+        return sums

@@ -1,0 +1,50 @@
+"""Take a service's uptime by week, its budget in time and the cost of its blips from its timeline (pure)."""
+
+import datetime as dt
+from collections.abc import Sequence
+from dataclasses import replace
+from math import ceil
+from typing import Any
+
+import numpy as np
+
+from cfa.reports.figures.budget_forecast import forecast_budget
+from cfa.reports.figures.trend_counts import DAY_SECONDS
+from cfa.reports.model.period import Period
+from cfa.reports.model.trend_model import BlipCost, ServiceTrend
+from cfa.services.book import UptimeBook
+from cfa.services.uptime import Uptime
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.wire.interval import interval_of
+
+_FIELDS = ("uptime", "downtime_seconds", "watched_seconds", "uptime_estimated")
+_WEEK_FIELDS = (*_FIELDS, "uptime_verdict", "downtime_allowed_seconds", "downtime_budget_remaining")
+
+
+def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], until: int) -> ServiceTrend:
+    """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
+    timeline, objective = book.timeline(trend.service), trend.objective
+    is_current = until > book.at or (until == interval_of(book.at) and weeks[0].local(until).time() != dt.time())
+    end, now = (weeks[-1].end, ceil(book.at)) if is_current else (until, until)
+    month = timeline.uptime(now - BUDGET_SECONDS, now, objective)
+    starts = np.arange(now - BUDGET_SECONDS, now, DAY_SECONDS).tolist()
+    days = [timeline.uptime(start, start + DAY_SECONDS, objective) for start in starts]
+    watched, down = np.array([(day.watched_seconds, day.downtime_seconds or 0.0) for day in days]).T
+    budget = forecast_budget(np.array([watched - down, down]), objective, 1.0, now)
+    blips = [row.downtime_seconds for row in timeline.rows(starts[0], now) if row.kind == "blip"]
+    burned = sum(blips) / month.downtime_allowed_seconds if month.downtime_allowed_seconds else float(any(blips))
+    return replace(
+        trend,
+        has_uptime=True,
+        **_pick(timeline.uptime(weeks[0].start, end, objective), _FIELDS),
+        weeks=tuple(
+            replace(own, **_pick(timeline.uptime(week.start, min(week.end, end), objective), _WEEK_FIELDS))
+            for own, week in zip(trend.weeks, weeks, strict=True)
+        ),
+        downtime_budget=budget if budget.left is None else replace(budget, left=month.downtime_budget_remaining),
+        downtime_blips=trend.blips and BlipCost(count=sum(map(bool, blips)), seconds=sum(blips), budget_burned=burned),
+    )
+
+
+def _pick(uptime: Uptime, names: Sequence[str]) -> dict[str, Any]:
+    return {name: getattr(uptime, name) for name in names}

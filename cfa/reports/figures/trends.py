@@ -1,0 +1,117 @@
+"""Build each service's trends from summed counts and incidents, for the report and for ``fivenines trends`` (pure)."""
+
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+
+import numpy as np
+
+from cfa.reports.figures.budget_forecast import forecast_budget
+from cfa.reports.figures.summary import ObjectiveOf
+from cfa.reports.figures.trend_counts import TrendCounts
+from cfa.reports.figures.trend_outages import OutageTrends
+from cfa.reports.figures.trend_uptime import with_uptime
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.trend_model import WEEKDAYS, FailingHour, ServiceTrend, Trends, WeekTrend
+from cfa.services.book import UptimeBook
+from cfa.services.catalogue import ServiceCatalogue
+from fivenines_core.model.inventory import Inventory, MonitoredService
+
+MIN_RECURRING_WEEKS = 3
+
+
+def build_trends(
+    counts: TrendCounts,
+    incidents: Iterable[ReportedIncident] | None,
+    inventory: Inventory,
+    objective_of: ObjectiveOf,
+    only: Collection[str | None] | None = None,
+    *,
+    book: UptimeBook | None = None,
+) -> Trends:
+    """Return the trends of the services with requests, or ``only`` of some. ``incidents`` is None if they are unknown."""
+    rows = {service: row for service, row in counts.preferred_rows().items() if only is None or service in only}
+    first = min((int(np.argmax(counts.by_week(row).any(axis=0))) for _, row in rows.values()), default=0)
+    weeks, store = counts.weeks[first:], ServiceCatalogue(inventory.services).store
+    outages = None if incidents is None else OutageTrends(incidents, weeks[0].start, counts.until)
+    services = []
+    for service, (source, row) in rows.items():
+        name, objective = service or store, objective_of("service" if service else "region", service or "")
+        monitored = inventory.services.get(name) or MonitoredService(name=name, objective=objective)
+        by_week = _build_weeks(name, counts, row, outages)[first:]
+        good, bad = sum(week.good for week in by_week), sum(week.bad for week in by_week)
+        planned = monitored.probes_per_second if source == "canary" else 0.0
+        services.append(
+            ServiceTrend(
+                service=name,
+                title=inventory.title_of(name),
+                source=source,
+                objective=objective,
+                good=good,
+                bad=bad,
+                ratio=good / (good + bad),
+                weeks=by_week,
+                hours=_find_failing_hours(counts, row, sum(week.ratio is not None for week in by_week)),
+                budget=forecast_budget(counts.by_day(row), objective, planned, counts.until),
+                blips=outages.blip_cost(name) if outages else None,
+                response=outages.response_times(name) if outages else None,
+                page_after=outages.advise(monitored) if outages and monitored.checks else None,
+                removed=bool(service and inventory.services) and source == "canary" and name not in inventory.services,
+            )
+        )
+    if book is not None:
+        timed = rows.keys() & book.services()
+        services = [with_uptime(one, book, weeks, counts.until) if one.service in timed else one for one in services]
+    return Trends(
+        start=weeks[0].start,
+        until=counts.until,
+        time_zone=weeks[0].zone,
+        weeks=tuple(week.name for week in weeks),
+        services=tuple(sorted(services, key=_rank)),
+        response=outages.response_times(None) if outages else None,
+    )
+
+
+def _rank(trend: ServiceTrend) -> tuple[bool, float, str]:
+    lost = 0.0 if trend.headline is None else 1 - trend.headline
+    return trend.removed, -lost / max(1 - trend.objective, 1e-12), trend.service
+
+
+def _build_weeks(service: str, counts: TrendCounts, row: int, outages: OutageTrends | None) -> tuple[WeekTrend, ...]:
+    starts = [week.start for week in counts.weeks]
+    pages, blips = (
+        (_count_by_week(outages.paged[service], starts), _count_by_week(outages.blips[service], starts))
+        if outages
+        else (None, None)
+    )
+    return tuple(
+        WeekTrend(
+            service=service,
+            week=week.name,
+            start=week.start,
+            good=good,
+            bad=bad,
+            ratio=good / (good + bad) if good + bad else None,
+            pages=None if pages is None else pages[number],
+            blips=None if blips is None else blips[number],
+        )
+        for number, (week, (good, bad)) in enumerate(zip(counts.weeks, counts.by_week(row).T.tolist(), strict=True))
+    )
+
+
+def _count_by_week(outages: Iterable[Outage], starts: Sequence[int]) -> Counter[int]:
+    return Counter(bisect_right(starts, outage.began_at) - 1 for outage in outages)
+
+
+def _find_failing_hours(counts: TrendCounts, row: int, watched_weeks: int) -> tuple[FailingHour, ...]:
+    bad, weeks = counts.by_hour(row)
+    # A service that fails a little all the time fails in every hour, which is no pattern.
+    min_weeks = max(MIN_RECURRING_WEEKS, watched_weeks / 2, 3 * float(weeks.mean()))
+    hours = [
+        FailingHour(
+            weekday=WEEKDAYS[hour // 24], hour=hour % 24, bad=count, weeks=failed, recurring=failed >= min_weeks
+        )
+        for hour, (count, failed) in enumerate(zip(bad.tolist(), weeks.tolist(), strict=True))
+        if count
+    ]
+    return tuple(sorted(hours, key=lambda hour: -hour.bad))

@@ -1,0 +1,1 @@
+"""Generate one report: read its inputs, put its figures together and write its files."""

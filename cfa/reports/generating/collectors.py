@@ -1,0 +1,36 @@
+"""Connect to the collectors whose ledgers a report or trends add up (shell)."""
+
+import contextlib
+from collections.abc import AsyncIterator
+
+from cfa.config import CfaConfig
+from cfa.feeds.collector_client import CollectorClient
+from cfa.reports.generating.files import REPORT_TIMEOUT_SECONDS
+from cfa.services.ledgers import CombinedLedgers
+from fivenines_core.io.client_tls import collector_tls
+from fivenines_core.wire.totals import Totals
+
+
+@contextlib.asynccontextmanager
+async def open_collectors(config: CfaConfig) -> AsyncIterator[CombinedLedgers]:
+    """Yield the ledgers of all configured collectors as one."""
+    async with contextlib.AsyncExitStack() as stack:
+        yield CombinedLedgers([await stack.enter_async_context(_connect(config, url)) for url in config.ledger_urls])
+
+
+async def fetch_counters(config: CfaConfig, starts: range) -> Totals | None:
+    """Return the sums of the bulk counter feed over these intervals, or None if there is none. Raises ``FeedUnavailable``."""
+    if not config.counters_feed or not starts:
+        return None
+    async with _connect(config, config.counters_feed) as collector:
+        span = {"start": str(starts.start), "end": str(starts.stop)}
+        return await collector.fetch("/v1/counters/totals", span, REPORT_TIMEOUT_SECONDS, Totals.decode)
+
+
+@contextlib.asynccontextmanager
+async def _connect(config: CfaConfig, url: str) -> AsyncIterator[CollectorClient]:
+    collector = CollectorClient(url, config.collector_token_file, collector_tls(config.collector_tls, url))
+    try:
+        yield collector
+    finally:
+        await collector.close()

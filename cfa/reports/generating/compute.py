@@ -1,0 +1,153 @@
+"""Read a period's request counts, at most a day at a time, and compute its availability report (shell).
+
+The counts come from the ledger, the collector's database of five-minute sums. It offers four kinds of sums:
+
+* ``cells``: outcomes by zone and endpoint.
+* ``tables``: outcomes by table or service.
+* ``latency``: histograms by table or service.
+* ``locations``: outcomes and histograms by service and zone. Where it is read, ``latency`` is derived from it.
+
+Each chunk goes to three readers. :class:`IntervalAggregator` looks at each five-minute interval of the period.
+:class:`ReportBins` sums longer spans, including earlier weeks. :class:`UptimeBook` computes uptime.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+from msgspec import structs
+
+from cfa.config import CfaConfig
+from cfa.feeds.port import FeedUnavailable
+from cfa.reports.figures.aggregate import IntervalAggregator
+from cfa.reports.figures.summary import ReportBins
+from cfa.reports.figures.trend_counts import TrendCounts
+from cfa.reports.generating.build import ReportTerms, assemble_report
+from cfa.reports.generating.public import public_report
+from cfa.reports.generating.selection import SelectedLedger, select_incidents
+from cfa.reports.model.audience import OPERATORS, Audience
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
+from cfa.reports.model.trend_model import DEFAULT_WEEKS
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.ledgers import LedgerSource
+from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.totals import TotalKey, Totals
+
+DAY_SECONDS = 86400
+READ_AHEAD = 1
+"""The days that are being read while one is summed."""
+
+
+async def compute_report(
+    config: CfaConfig,
+    period: Period,
+    ledger: LedgerSource,
+    incidents: Sequence[ReportedIncident] | None,
+    now: float,
+    *,
+    counters: Totals | None = None,
+    record: UptimeRecord | None = None,
+    audience: Audience = OPERATORS,
+) -> Report:
+    """Compute the report of a period. Raise ``FeedUnavailable`` if the ledger cannot be read.
+
+    This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` holds those since
+    :func:`incidents_needed_from`, or is None if they are unknown. ``counters`` holds the sums of tables whose counts
+    arrive on the separate bulk counter feed. Without the engine's ``record`` of that time, uptime is estimated.
+    """
+    terms = ReportTerms.of(config)
+    if services := set(map(config.inventory.renames.name, audience.services)):
+        terms, selected = terms.limited_to(services), SelectedLedger(ledger, config.inventory, services)
+        ledger, counters = selected, counters and selected.select(counters)
+        incidents = incidents and select_incidents(incidents, services)
+    book = UptimeBook(config.inventory, record or UptimeRecord(), now, await ledger.excluded_times())
+    aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
+    if aggregator.rows and not audience.public:
+        await _read_earlier_weeks(ledger, bins, book)
+    if counters is not None:
+        bins.period_totals.add(counters)
+    report = assemble_report(terms, aggregator, bins, incidents, book)
+    is_provisional = report.provisional or (counters is not None and not counters.version.all())
+    report = replace(report, title=audience.title, provisional=is_provisional)
+    return public_report(report) if audience.public else report
+
+
+async def _read_period(
+    ledger: LedgerSource, period: Period, book: UptimeBook, *, with_latency: bool
+) -> tuple[IntervalAggregator, ReportBins]:
+    """Sum the period's complete intervals. The book also gets the running one, as uptime is counted up to now."""
+    aggregator = IntervalAggregator(period.starts_until(book.at))
+    bins = ReportBins(period, aggregator.starts.stop)
+    for start, end in split(period.start, bins.until, chunk_seconds(book.inventory, "locations")):
+        cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
+        aggregator.add_totals(cells, tables)
+        aggregator.add_unobserved(await ledger.unobserved(start, end))
+        bins.add(cells, tables)
+        await add_totals(book, ledger, tables)
+        if with_latency or bins.has_services:
+            latency = await _read_latency_and_locations(ledger, bins, start, end)
+            aggregator.add_latency(latency)
+            bins.add(latency)
+    if bins.until < book.at < period.end:
+        await read_shares(book, ledger, bins.until, bins.until + INTERVAL_SECONDS)
+    return aggregator, bins
+
+
+async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, start: int, end: int) -> Totals:
+    """Add the services' sums by location to ``bins``, and return the latency histograms, which are part of those sums."""
+    if bins.has_services:
+        try:
+            by_location = await ledger.totals("locations", start, end)
+        except FeedUnavailable as error:
+            if not str(error).startswith("HTTP 400"):  # an older collector does not know this kind
+                raise
+        else:
+            bins.locations.add(by_location)
+            return _latency_of(by_location)
+    return await ledger.totals("latency", start, end)
+
+
+def _latency_of(by_location: Totals) -> Totals:
+    """Return the latency histograms of sums by location, with one key for all locations."""
+    numbers: dict[TotalKey, int] = {}
+    merged = [numbers.setdefault(structs.replace(key, zone=None), len(numbers)) for key in by_location.keys]
+    key, counts = np.array(merged, dtype=np.int64)[by_location.key], by_location.counts[len(OUTCOMES) :]
+    return Totals("latency", tuple(numbers), key, by_location.start, by_location.version, counts)
+
+
+def incidents_needed_from(period: Period, now: float) -> int:
+    """Return the time from which a period's report needs incidents, for its trends."""
+    return TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone).since
+
+
+async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, book: UptimeBook) -> None:
+    """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
+    kind = "tables" if bins.has_services else "cells"
+    async for totals in read_days(
+        ledger, kind, bins.trends.since, bins.period.start, chunk_seconds(book.inventory, kind)
+    ):
+        bins.add_earlier(totals)
+        if kind == "tables":
+            await add_totals(book, ledger, totals)
+
+
+async def read_days(
+    ledger: LedgerSource, kind: str, start: int, end: int, seconds: int = DAY_SECONDS
+) -> AsyncIterator[Totals]:
+    """Yield the ledger's sums of ``[start, end)``, one UTC day or one part of it at a time."""
+    days, reads = split(start, end, seconds), deque[asyncio.Task[Totals]]()
+    try:
+        for number in range(len(days)):
+            for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
+                reads.append(asyncio.create_task(ledger.totals(kind, *day)))
+            yield await reads.popleft()
+    finally:
+        for read in reads:
+            read.cancel()
+        await asyncio.gather(*reads, return_exceptions=True)

@@ -1,0 +1,138 @@
+"""Fetch a report from the alarm engine, and write a report to files in the requested formats (shell)."""
+
+import contextlib
+import io
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+import aiohttp
+import msgspec
+
+from cfa.config.report import FORMATS
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
+from cfa.reports.rendering.page import render
+from cfa.reports.rendering.sheets import write_csv, write_parquet, write_xlsx
+from cfa.services.book import UptimeRecord
+from fivenines_core.io.http_client import http_session
+
+REPORT_TIMEOUT_SECONDS = 900.0
+PDF_ROWS = 40
+PDF_ALL_SERVICES_MAX, PDF_WORST_SERVICES = 25, 5
+"""With more than the first number of services, only the worst get details, which are slow to lay out."""
+
+T = TypeVar("T")
+
+
+class ReportUnavailable(OSError):
+    """The alarm engine did not return a report. The message gives the cause and a remedy."""
+
+
+class _IncidentList(msgspec.Struct):
+    incidents: list[ReportedIncident]
+
+
+async def fetch_report(
+    cfa_url: str, week: str, headers: dict[str, str] | None = None, path: str = "/v1/report"
+) -> Report:
+    """Fetch ``GET /v1/report``. Raises ``ValueError`` for an invalid week, or :class:`ReportUnavailable`."""
+    return await _fetch(cfa_url, path, {"week": Period.parse(week).name}, headers, Report)
+
+
+async def fetch_incidents(cfa_url: str, start: float, end: float, headers: dict[str, str]) -> list[ReportedIncident]:
+    """Fetch ``GET /v1/report/incidents``. Raises :class:`ReportUnavailable`."""
+    query = {"since": f"{start:.0f}", "until": f"{end:.0f}"}
+    return (await _fetch(cfa_url, "/v1/report/incidents", query, headers, _IncidentList)).incidents
+
+
+async def fetch_record(cfa_url: str, since: float, headers: dict[str, str]) -> UptimeRecord:
+    """Fetch ``GET /v1/report/outages``. Raises :class:`ReportUnavailable`."""
+    return await _fetch(cfa_url, "/v1/report/outages", {"since": f"{since:.0f}"}, headers, UptimeRecord)
+
+
+async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[str, str] | None, kind: type[T]) -> T:
+    timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=3.0)
+    try:
+        async with (
+            http_session(timeout=timeout, headers=headers) as session,
+            session.get(f"{cfa_url.rstrip('/')}{path}", params=query) as response,
+        ):
+            body = await response.read()
+    except (aiohttp.ClientError, OSError, TimeoutError) as error:
+        raise ReportUnavailable(
+            f"no alarm engine at {cfa_url} ({str(error) or 'no answer'}): start it with `fivenines up` or `fivenines cfa run`, set"
+            " cfa.host and cfa.port, or read the ledger's files with `fivenines report --history`"
+        ) from error
+    if response.status != 200:
+        raise ReportUnavailable(
+            f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_error_message(body)}"
+        )
+    try:
+        return msgspec.json.decode(body, type=kind)
+    except msgspec.DecodeError as error:
+        raise ReportUnavailable(
+            f"what answers at {cfa_url} is no alarm engine of this version ({error}): set cfa.host and cfa.port, or upgrade it"
+        ) from error
+
+
+def _error_message(body: bytes) -> str:
+    """Extract the error message from a response body, JSON or not."""
+    try:
+        return str(msgspec.json.decode(body, type=dict[str, Any])["error"])
+    except (msgspec.DecodeError, KeyError):
+        return body[:300].decode(errors="replace")
+
+
+def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[Path]:
+    """Write the report in each format and return the paths. Raise ``ValueError`` (unknown format) or ``OSError``."""
+    check_formats(formats)
+    out_dir.mkdir(parents=True, exist_ok=True)
+    stem = out_dir / f"fivenines-{report.period}"
+    table_writers = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
+    encoders = {"html": lambda content: render(content).encode(), "json": _encode_json, "pdf": _encode_pdf}
+    paths: list[Path] = []
+    for name in (known for known in FORMATS if known in formats):
+        if name in table_writers:
+            paths += table_writers[name](report, stem)
+        else:
+            paths.append(Path(f"{stem}.{name}"))
+            paths[-1].write_bytes(encoders[name](report))
+        if name == "csv" and not report.public:
+            paths.append(Path(f"{stem}-provenance.json"))
+            paths[-1].write_bytes(_encode_json(report.provenance))
+    return paths
+
+
+def check_formats(formats: Sequence[str]) -> None:
+    """Raise ``ValueError`` if a format is unknown or unavailable, listing the known formats or what to install."""
+    unknown = [name for name in formats if name not in FORMATS]
+    if unknown or not formats:
+        raise ValueError(f"unknown format {', '.join(unknown) or '(none)'}: there are {', '.join(FORMATS)}")
+    if "pdf" in formats and not has_pdf():
+        raise ValueError(
+            "PDF needs WeasyPrint and Pango: python -m pip install 'weasyprint>=66', and see docs/guide/report.md"
+        )
+
+
+def has_pdf() -> bool:
+    """Return True if the libraries for writing PDF are installed."""
+    try:
+        with contextlib.redirect_stdout(io.StringIO()):  # without Pango it prints advice there
+            import weasyprint  # noqa: F401, PLC0415 -- an optional dependency
+    except (ImportError, OSError):
+        return False
+    return True
+
+
+def _encode_json(value: object) -> bytes:
+    return msgspec.json.format(msgspec.json.encode(value)) + b"\n"
+
+
+def _encode_pdf(report: Report) -> bytes:
+    import weasyprint  # noqa: PLC0415 -- an optional dependency
+
+    services = max(len(report.uptime), sum(summary.scope_kind == "service" for summary in report.summaries))
+    html = render(report, PDF_ROWS, None if services <= PDF_ALL_SERVICES_MAX else PDF_WORST_SERVICES, on_paper=True)
+    return bytes(weasyprint.HTML(string=html).write_pdf())

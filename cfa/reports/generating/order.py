@@ -1,0 +1,54 @@
+"""Gather what the alarm engine contributes to one report, and compute the report from that and a ledger (shell)."""
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field, replace
+
+from cfa.config import CfaConfig
+from cfa.config.report import ReportConfig
+from cfa.reports.generating.compute import compute_report, incidents_needed_from
+from cfa.reports.generating.stored_incidents import load_incidents
+from cfa.reports.model.audience import Audience
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
+from cfa.services.book import UptimeRecord
+from cfa.services.ledgers import LedgerSource
+from cfa.state.database import StateStore
+from fivenines_core.wire.totals import Totals
+
+ReadRecord = Callable[[float], Awaitable[UptimeRecord]]
+
+
+@dataclass(frozen=True, slots=True)
+class Order:
+    """Everything that one edition is computed from, except for the counts. It is pickled for the child process."""
+
+    config: CfaConfig
+    report: ReportConfig
+    period: Period
+    now: float
+    incidents: list[ReportedIncident] | None = None
+    record: UptimeRecord = field(default_factory=UptimeRecord)
+
+    async def compute(self, ledger: LedgerSource, counters: Totals | None = None) -> Report:
+        """Compute the report, with only what its readers may see."""
+        config = self.config.model_copy(update={"report": self.report, "reports": ()})
+        audience = Audience(self.report.title, tuple(dict.fromkeys(self.report.only)), self.report.public)
+        return await compute_report(
+            config,
+            self.period,
+            ledger,
+            self.incidents,
+            self.now,
+            counters=counters,
+            record=self.record,
+            audience=audience,
+        )
+
+
+async def with_engine_state(order: Order, store: StateStore, read_record: ReadRecord) -> Order:
+    """Add the running engine's incidents and its record of outages."""
+    period, since = order.period, incidents_needed_from(order.period, order.now)
+    record = await read_record(since)
+    incidents = await load_incidents(store, order.config.inventory, since, period.end, titled_from=period.start)
+    return replace(order, incidents=incidents, record=record)

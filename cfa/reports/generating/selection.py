@@ -1,0 +1,58 @@
+"""Limit the counts and incidents that a report is made from to some services (shell)."""
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+
+import numpy as np
+from msgspec import structs
+
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.ledgers import LedgerSource
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import owner_of, service_of_key
+from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.totals import Totals, merge_totals
+
+
+class SelectedLedger:
+    """A ledger that holds only the counts of ``services``."""
+
+    def __init__(self, ledger: LedgerSource, inventory: Inventory, services: Collection[str]) -> None:
+        self._ledger, self._services, self._store = ledger, set(services), ServiceCatalogue(inventory.services).store
+        self._endpoints = {
+            check for name in self._services & inventory.services.keys() for check in inventory.services[name].checks
+        }
+
+    def select(self, totals: Totals) -> Totals:
+        """Return the services' rows, without the keys of any other."""
+        owners = (service_of_key(key) or self._store for key in totals.keys)
+        own = totals.take(np.array([owner in self._services for owner in owners], dtype=np.bool_)[totals.key])
+        numbers, key = np.unique(own.key, return_inverse=True)
+        return replace(own, keys=tuple(totals.keys[number] for number in numbers), key=key)
+
+    async def totals(self, kind: str, start: float, end: float) -> Totals:
+        """Return the services' sums. Those by cell name no service, so they are made from those by check."""
+        own = self.select(await self._ledger.totals("checks" if kind == "cells" else kind, start, end))
+        if kind != "cells":
+            return own
+        self._endpoints.update(key.endpoint for key in own.keys if key.endpoint)
+        return merge_totals([replace(own, kind=kind, keys=tuple(structs.replace(key, table=None) for key in own.keys))])
+
+    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
+        """Return the missed probes of the services' checks, and of the endpoints that their counts have named."""
+        return [row for row in await self._ledger.unobserved(start, end) if row.endpoint in self._endpoints]
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Return all exclusions."""
+        return await self._ledger.excluded_times()
+
+
+def select_incidents(incidents: Iterable[ReportedIncident], services: Collection[str]) -> list[ReportedIncident]:
+    """Return the incidents of these services, each with only their outages."""
+    return [
+        replace(incident, outages=own, tables=tuple(name for name in incident.tables if owner_of(name) in services))
+        for incident in incidents
+        if (own := tuple(outage for outage in incident.outages if outage.service in services))
+    ]

@@ -1,0 +1,391 @@
+"""The availability report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
+
+A scope is the thing measured: the region, a service, a table, a zone and so on. A vantage is who counted the requests:
+canaries (our own probes), customers or servers. The counts come from the ledger, the collector's database, which sums
+them in five-minute intervals.
+"""
+
+from dataclasses import dataclass, field
+from typing import Literal
+
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.period import Period
+from cfa.reports.model.sla import Verdict
+from cfa.reports.model.trend_model import Trends, WeekTrend
+from cfa.services.uptime import DowntimeRow, Uptime
+
+View = Literal["sla", "requests", "customer"]
+"""The ways of calculating availability.
+
+* ``sla``: the mean over five-minute intervals of processed requests; errors are HTTP 500 and 503.
+* ``requests``: good / (good + bad) over the requests that were processed.
+* ``customer``: good / (good + bad) over all attempts, so timeouts, refused connections and DNS failures count.
+"""
+
+SOURCE_PRIORITY = ("canary", "customer", "server", "canary_call", "customer_call")
+"""Sources in order of preference: the first that has any data supplies the headline availability."""
+
+
+def source_rank(source: str) -> int:
+    """Return the source's index in :data:`SOURCE_PRIORITY`. Any other source ranks last."""
+    return (*SOURCE_PRIORITY, source).index(source)
+
+
+def source_name(vantage: str, level: str) -> str:
+    """Return the name of a source, such as ``customer`` for attempts and ``customer_call`` for calls."""
+    return vantage if level == "attempt" else f"{vantage}_{level}"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SourcedLine:
+    """Base class of report rows: the vantage that counted, and the level at which it counted.
+
+    ``level`` is ``attempt`` (each request separately) or ``call`` (the final result of an SDK call, after retries).
+    """
+
+    vantage: str
+    level: str
+
+    @property
+    def source(self) -> str:
+        """The name of the source: the vantage, plus the level unless that is ``attempt``."""
+        return source_name(self.vantage, self.level)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AvailabilityFigure(SourcedLine):
+    """The availability of one scope, in one view, from one vantage. Different vantages or levels are never added.
+
+    * ``n``, ``bad``: the requests counted, and those of them that failed.
+    * ``excluded``: throttled requests and customer errors.
+    * ``low``, ``high``: the 95 % Jeffreys confidence interval of ``ratio``. The SLA view is exact and has none.
+    * ``lost_seconds``: the loss expressed as seconds of full outage (SLA view only).
+    * ``note``: human-readable text.
+    * ``coverage``: the fraction of intervals that have any data.
+    * ``of_service``: false if the scope belongs to a data store such as DynamoDB. True for a user's own service,
+      one of its checks (kind ``endpoint``) or one of its components (kind ``table``).
+    """
+
+    level: str = "attempt"
+    scope_kind: str
+    scope: str
+    view: View
+    n: int
+    bad: int
+    excluded: int
+    ratio: float | None
+    low: float | None = None
+    high: float | None = None
+    objective: float
+    verdict: Verdict
+    intervals: int
+    empty_intervals: int
+    failing_intervals: int
+    lost_seconds: float | None = None
+    credit_percent: int | None = None
+    note: str = ""
+    coverage: float = 0.0
+    of_service: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IntervalLine(SourcedLine):
+    """The region's counts in one five-minute interval from one vantage. Intervals without data have no line.
+
+    ``processed`` and ``errors`` are the counts of the SLA view; ``good`` and ``bad`` are those of the customer view.
+    ``version`` is the interval's revision in the ledger, and is 0 until its counts are final.
+    """
+
+    level: str = "attempt"
+    start: int
+    processed: int
+    errors: int
+    attempted: int
+    good: int
+    bad: int
+    excluded: int
+    version: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DayLine(SourcedLine):
+    """One day's availability of the region or a service, in the customer view. ``ratio`` is None without data."""
+
+    scope_kind: str
+    scope: str
+    day: str
+    good: int
+    bad: int
+    ratio: float | None
+    coverage: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LatencyLine(SourcedLine):
+    """The fraction of a service's or table's ``n`` good responses that met its latency limit.
+
+    ``ratio`` is None if no latency was measured.
+    """
+
+    scope: str
+    limit_ms: int
+    n: int
+    slow: int
+    ratio: float | None
+    low: float | None
+    high: float | None
+    objective: float
+    verdict: Verdict
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CoverageLine:
+    """The coverage of one endpoint from one zone over the period.
+
+    An interval counts as observed if it has an attempt of every operation class that is probed on that endpoint.
+    ``unobserved`` counts planned probes that were not sent or whose results were untrusted.
+    """
+
+    zone: str
+    endpoint: str
+    intervals: int
+    observed_intervals: int
+    unobserved_minutes: int
+    attempts: int
+    unobserved: int
+    reasons: dict[str, int]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LocationLine:
+    """One location's probes of one service, or with the ``scope_kind`` ``all`` of all services together.
+
+    A service's lines add up to its canaries' :class:`TotalLine`. ``ratio`` and the percentiles are None without data.
+    ``unobserved_minutes`` is the time in which the location had no result although one was due.
+    """
+
+    scope_kind: str
+    scope: str
+    location: str
+    n: int
+    bad: int
+    ratio: float | None
+    p50_ms: float | None
+    p99_ms: float | None
+    unobserved_minutes: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TotalLine(SourcedLine):
+    """The totals of one service, component or table over the period. Each gets a line, however many there are."""
+
+    scope_kind: str
+    scope: str
+    n: int
+    bad: int
+    ratio: float | None
+    objective: float
+    verdict: Verdict
+
+
+@dataclass(frozen=True, slots=True)
+class IntervalRun:
+    """Consecutive intervals drawn in the same colour on the strip chart (see :data:`cfa.reports.figures.strip.SHADES`)."""
+
+    start: int
+    end: int
+    shade: str
+    n: int
+    bad: int
+
+    @property
+    def seconds(self) -> int:
+        """The length of the run."""
+        return self.end - self.start
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScopeSummary(SourcedLine):
+    """The statistics that the page of a service or of the region shows beside its availability.
+
+    ``budget_left`` is the remaining fraction of the failures allowed among the requests of 30 days, negative if
+    overspent. ``full_budget_left`` is that of the failures allowed in 30 days of planned probes, or None without any.
+
+    ``weeks`` maps week names to availability. The 99th percentiles are upper bounds of histogram buckets. A
+    percentile of None is above the last bucket's bound, unless ``slowest_hour`` is None too: then latency was not
+    measured.
+    """
+
+    scope_kind: str
+    scope: str
+    budget_left: float | None
+    weeks: dict[str, float | None]
+    runs: tuple[IntervalRun, ...]
+    slowest_hour: int | None
+    slowest_p99_ms: float | None
+    p99_ms: float | None
+    full_budget_left: float | None = None
+
+    @property
+    def shown_budget_left(self) -> float | None:
+        """The remaining fraction of the error budget that the report shows."""
+        return self.budget_left if self.full_budget_left is None else self.full_budget_left
+
+    @property
+    def gaps(self) -> list[IntervalRun]:
+        """The runs of intervals that have no data."""
+        return [run for run in self.runs if run.shade == "none"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Provenance:
+    """A description of the ledger rows behind the report. The same rows give the same digest in any order.
+
+    ``rows_by_version`` counts the rows by the revision of their interval. Version 0 means that the interval's counts
+    were not yet final, so a report with such rows is provisional. ``recused_rows`` counts rows from canary hosts whose
+    results were not trusted.
+    """
+
+    rows: int
+    rows_by_version: dict[str, int]
+    recused_rows: int
+    digest: str
+    excluded_attempts: dict[str, int] = field(default_factory=dict)
+    """Attempts removed by ``fivenines ledger exclude``, by source. They count in no statistic."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServiceUptime(Uptime):
+    """A service's uptime in the period. ``planned`` has the start and end of each time of excluded work."""
+
+    service: str
+    objective: float
+    removed: bool = False
+    planned: tuple[tuple[float, float], ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Downtime(DowntimeRow):
+    """A part of a service's downtime, with the needed services that were down, and its incident's public updates."""
+
+    caused_by: tuple[str, ...] = ()
+    updates: tuple[str, ...] = ()
+
+    @property
+    def is_recorded(self) -> bool:
+        """False if it was derived from the ledger's counts."""
+        return self.kind in ("outage", "blip")
+
+    def as_outage(self) -> Outage:
+        """Return it as a row of the table ``outages``. It has no duration, which would change the incidents' sum."""
+        return Outage(
+            incident="",
+            episode=0,
+            service=self.service,
+            began_at=self.began_at,
+            ended_at=None if self.is_ongoing else self.ended_at,
+            duration_seconds=None,
+            scope={},
+            downtime_seconds=self.downtime_seconds,
+            planned_downtime_seconds=self.planned_downtime_seconds,
+            downtime_kind=self.kind,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class JobRuns:
+    """A job's runs in the period."""
+
+    service: str
+    runs_on_time: int
+    runs: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Report:
+    """The availability report of one region for one period.
+
+    * ``until``: the end of the last evaluated interval. If it is before ``end``, the report is provisional.
+    * ``timeline``, ``worst``: the region's counts in every interval, and in the intervals that failed most.
+    * ``accounting``: the closing notes, which explain how availability is counted.
+    * ``sla``: the name of an agreement. If set, the page also shows the ``sla`` view and service credits.
+    * ``left_out``: the number of services and tables that appear only in ``totals``, as others had more failures.
+    * ``incidents_known``: false if incidents were not fetched.
+    * ``off_spans``: the start and end of each long stretch without any data, in which fivenines was off.
+    * ``titles``: the title of each service that has one.
+    * ``jobs``: the schedule of each service that has a heartbeat.
+    * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
+    * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them.
+    * ``public``: it is for customers, and holds only what :mod:`cfa.reports.generating.public` names.
+    """
+
+    region: str
+    period: str
+    start: int
+    end: int
+    until: int
+    computed_at: float
+    provisional: bool
+    objective: float
+    intervals: int
+    excluded_intervals: int
+    figures: tuple[AvailabilityFigure, ...]
+    timeline: tuple[IntervalLine, ...]
+    worst: tuple[IntervalLine, ...]
+    coverage: tuple[CoverageLine, ...]
+    unwatched_minutes: int
+    incidents: tuple[ReportedIncident, ...]
+    provenance: Provenance
+    accounting: tuple[str, ...]
+    sla: str | None = None
+    days: tuple[DayLine, ...] = ()
+    latency: tuple[LatencyLine, ...] = ()
+    left_out: dict[str, int] = field(default_factory=dict)
+    incidents_known: bool = True
+    time_zone: str = "UTC"
+    summaries: tuple[ScopeSummary, ...] = ()
+    totals: tuple[TotalLine, ...] = ()
+    off_spans: tuple[tuple[int, int], ...] = ()
+    titles: dict[str, str] = field(default_factory=dict)
+    jobs: dict[str, str] = field(default_factory=dict)
+    trends: Trends | None = None
+    locations: tuple[LocationLine, ...] = ()
+    uptime: tuple[ServiceUptime, ...] = ()
+    downtime: tuple[Downtime, ...] = ()
+    runs: tuple[JobRuns, ...] = ()
+    title: str = ""
+    public: bool = False
+
+    @property
+    def outages(self) -> list[Outage]:
+        """The incidents' outages in the period, and then the downtime that none of them holds."""
+        outages = (outage for incident in self.incidents if not incident.folded_into for outage in incident.outages)
+        listed = [outage for outage in outages if outage.overlaps(self.start, self.end)]
+        held = {(outage.incident, outage.service) for outage in listed}
+        rest = (row for row in self.downtime if not (row.is_recorded and (row.incident, row.service) in held))
+        return [*listed, *(row.as_outage() for row in rest)]
+
+    @property
+    def weeks(self) -> list[WeekTrend]:
+        """The weeks of all services' trends."""
+        return [week for trend in self.trends.services for week in trend.weeks] if self.trends else []
+
+    def title_of(self, service: str) -> str:
+        """Return a service's title, or its name if it has none."""
+        return self.titles.get(service, service)
+
+    @property
+    def span(self) -> Period:
+        """The report's period, with its time zone."""
+        return Period(self.period, self.start, self.end, self.time_zone)
+
+    def pick(
+        self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt"
+    ) -> list[AvailabilityFigure]:
+        """Return the figures that match the arguments, ordered by scope."""
+        wanted = (vantage, level, view, scope_kind)
+        return [
+            figure
+            for figure in self.figures
+            if (figure.vantage, figure.level, figure.view, figure.scope_kind) == wanted
+        ]

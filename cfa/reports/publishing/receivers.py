@@ -1,0 +1,88 @@
+"""List the configured receivers of the report, and deliver it to one by mail or by copying its files (shell)."""
+
+import asyncio
+from collections.abc import Iterator
+from email.message import EmailMessage
+from pathlib import Path
+
+from cfa.config import CfaConfig
+from cfa.config.destinations import SmtpConfig
+from cfa.config.report import Receiver, ReportConfig
+from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.reports.generating.job_process import run_in_child
+from cfa.reports.publishing.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
+from fivenines_core.model.plain_text import one_line, shorten
+
+MAX_SUBJECT_CHARS = 200
+MAX_ATTACHMENT_BYTES = 7_000_000
+"""In base64, attachments of this size stay below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
+
+
+def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Receiver, list[str]]]:
+    """Yield each receiver with the names (mail addresses, bucket or folder) under which deliveries are recorded.
+
+    Addresses that are configured without a mail server of their own are combined into one receiver, and get one mail.
+    The readers of a public report get a mail each, so that none learns of another.
+    """
+
+    def groups(addresses: tuple[str, ...]) -> list[tuple[str, ...]]:
+        return [addresses] if addresses and not report.public else [(address,) for address in addresses]
+
+    for receiver in report.to:
+        if receiver.smtp:
+            yield from (_by_mail(receiver.smtp, group) for group in groups(receiver.smtp.recipients))
+        elif not receiver.addresses:
+            yield receiver, [receiver.bucket or f"{receiver.folder}/"]
+    for group in groups(tuple(dict.fromkeys(address for receiver in report.to for address in receiver.addresses))):
+        local = SmtpConfig(security="plain", sender=f"fivenines@{group[0].rpartition('@')[2]}", recipients=group[:1])
+        yield _by_mail(next((each.smtp for each in config.destinations if each.smtp), local), group)
+
+
+def _by_mail(server: SmtpConfig, addresses: tuple[str, ...]) -> tuple[Receiver, list[str]]:
+    return Receiver(smtp=server.model_copy(update={"recipients": addresses})), list(addresses)
+
+
+async def deliver(
+    edition: Edition, folder: Path, to: Receiver, names: list[str], now: float
+) -> dict[str, DeliveryFailed]:
+    """Try once to deliver a finished report to ``names``, and return the error for each name that was not reached."""
+    try:
+        if to.smtp is None:
+            await run_in_child("copy", folder, edition.files, to)
+            return {}
+        from cfa.delivery.destinations.mail import send_mail  # noqa: PLC0415 -- not loaded at rest
+
+        refused = await send_mail(to.smtp, await asyncio.to_thread(_build_mail, edition, folder, to.smtp, now), names)
+    except DeliveryFailed as error:
+        return dict.fromkeys(names, error)
+    except OSError as error:
+        return dict.fromkeys(names, DeliveryFailed(str(error)))
+    return {
+        name: DeliveryFailed(f"SMTP {code} {reply}", permanent=code >= 500) for name, (code, reply) in refused.items()
+    }
+
+
+def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
+    """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
+    from cfa.delivery.destinations.mail import message_id, new_message  # noqa: PLC0415 -- not loaded at rest
+
+    text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
+    mail = new_message(smtp.sender, smtp.recipients, now)
+    subject = f"{edition.title or 'Availability'} {edition.period}: {edition.headline}"
+    mail["Subject"] = shorten(one_line(subject), MAX_SUBJECT_CHARS)
+    mail["Message-ID"] = message_id(smtp.sender, "\n".join((edition.key + text, *smtp.recipients)))
+    by_suffix = {Path(name).suffix: folder / name for name in edition.files}
+    attached, bytes_left = [], MAX_ATTACHMENT_BYTES
+    for path in filter(None, (by_suffix.get(".pdf", by_suffix[".html"]), by_suffix.get(".xlsx"))):
+        if (size := path.stat().st_size) <= bytes_left:
+            attached.append(path)
+            bytes_left -= size
+        else:
+            note = f"{path.name} is too large for a mail.{'' if edition.public else ' The console has it.'}"
+            text, html = f"{text}\n{note}\n", html.replace("</body>", f'<p align="center">{note}</p></body>')
+    mail.set_content(text, cte="quoted-printable")
+    mail.add_alternative(html, subtype="html", cte="quoted-printable")
+    for path in attached:
+        maintype, subtype = media_type(path.name).split("/")
+        mail.add_attachment(path.read_bytes(), maintype=maintype, subtype=subtype, filename=path.name)
+    return mail

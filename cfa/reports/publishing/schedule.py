@@ -1,0 +1,96 @@
+"""Calculate when reports are due, and which ones each receiver is still owed after the settings change (pure)."""
+
+import datetime as dt
+import json
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from cfa.config.report import ReportConfig, Schedule, parse_every
+from cfa.reports.model.period import SEALED_SECONDS, Period
+
+CATCH_UP_PERIODS = 5
+BEFORE_FIRST = "before_first"
+"""The name of a dummy receiver whose mark says where a report starts. Only later periods are generated."""
+
+
+def period_at(schedule: Schedule, at: float) -> Period:
+    """Return the schedule's week or month that contains ``at``."""
+    return (Period.month_of if schedule.unit == "month" else Period.week_of)(at, schedule.time_zone)
+
+
+def due_at(schedule: Schedule, period: Period) -> float:
+    """Return the scheduled time after the period, but no earlier than when its counts are final.
+
+    With daylight saving, a skipped time becomes an hour later, and a repeated time is its first occurrence (PEP 495).
+    """
+    weekday, time = parse_every(schedule.every)
+    day = period.local(period.end) + dt.timedelta(days=weekday or 0)
+    return max(day.replace(hour=time.hour, minute=time.minute).timestamp(), period.end + SEALED_SECONDS)
+
+
+def due_periods(schedule: Schedule, now: float) -> list[Period]:
+    """Return the latest ``CATCH_UP_PERIODS`` periods whose reports are due, oldest first."""
+    periods = [period_at(schedule, now)]
+    for _ in range(CATCH_UP_PERIODS + 1):
+        periods.insert(0, period_at(schedule, periods[0].start - 1))
+    return [period for period in periods if due_at(schedule, period) <= now][-CATCH_UP_PERIODS:]
+
+
+def next_due_at(schedule: Schedule, now: float) -> float:
+    """Return the time at which the next report is due."""
+    return due_at(schedule, period_at(schedule, due_periods(schedule, now)[-1].end))
+
+
+def period_number(period: Period) -> int:
+    """Return 202647 for 2026-W47, and 202611 for 2026-11, whatever the schedule or the time zone."""
+    return int(period.name.replace("-", "").replace("W", ""))
+
+
+class _Subscription(NamedTuple):
+    receiver: str
+    unit: str = "week"
+    title: str = ""
+    content: str = ""
+
+
+def mark_key(report: ReportConfig, receiver: str) -> str:
+    """Return the key of a receiver's mark: the number of the last period of this report that it needs no more."""
+    if report.id == "week":
+        return receiver
+    return json.dumps(_Subscription(receiver, report.unit, report.title, report.content))
+
+
+def _parse_key(key: str) -> _Subscription:
+    return _Subscription(*json.loads(key)) if key.startswith('["') and key.endswith("]") else _Subscription(key)
+
+
+def updated_marks(
+    stored: Mapping[str, int], reports: Sequence[tuple[ReportConfig, Sequence[str]]], now: float
+) -> dict[str, int]:
+    """Return the marks for the configured reports, each given with the names of its receivers.
+
+    A new receiver starts with the next edition. A receiver that loses one report and gains another keeps its mark,
+    because that is what an edited title or list of services looks like.
+    """
+    wanted = {mark_key(report, name) for report, names in reports for name in names}
+    lost = {_parse_key(key): number for key, number in stored.items() if key not in wanted}
+    marks: dict[str, int] = {}
+    for report, names in reports:
+        latest, start = period_number(due_periods(report, now)[-1]), mark_key(report, BEFORE_FIRST)
+        keys = [mark_key(report, name) for name in names]
+        for key in keys:
+            inherited = _inherited_mark(_parse_key(key), lost, latest)
+            # whoever joins a running report has not had its next edition
+            marks[key] = stored.get(key, min(inherited, latest) if start in stored else inherited)
+        marks[start] = stored.get(start, min([latest, *(marks[key] for key in keys)]))
+    return marks
+
+
+def _inherited_mark(new: _Subscription, lost: Mapping[_Subscription, int], latest: int) -> int:
+    """Return the receiver's mark in the lost report that is most like the new one, or else ``latest``."""
+    candidates = [
+        (bool(new.title) and old.title == new.title, old.content == new.content, number <= latest, number)
+        for old, number in lost.items()
+        if (old.receiver, old.unit) == (new.receiver, new.unit)
+    ]
+    return max(candidates)[-1] if candidates else latest

@@ -1,0 +1,133 @@
+"""Generate each scheduled report when it is due, and deliver it once to each receiver (shell).
+
+The alarm engine's state database records the last period that each receiver got. That survives a restart, and a
+failover to the standby engine. The report's files are not in the database, so an engine that lacks them generates them
+again.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+
+from cfa.config import CfaConfig
+from cfa.config.report import Receiver, ReportConfig
+from cfa.reports.generating.job_process import ReportFailed, run_in_child
+from cfa.reports.generating.order import Order, ReadRecord, with_engine_state
+from cfa.reports.model.period import Period
+from cfa.reports.publishing.edition import Edition, delete_old_editions, edition_name, read_edition
+from cfa.reports.publishing.receivers import deliver, list_receivers
+from cfa.reports.publishing.schedule import (
+    BEFORE_FIRST,
+    due_periods,
+    mark_key,
+    next_due_at,
+    period_number,
+    updated_marks,
+)
+from cfa.state.database import StateStore
+
+logger = logging.getLogger("cfa.weekly")
+
+START_DELAY_SECONDS = 10.0
+"""The delay before the first report, because the collector may be starting at the same time."""
+RECHECK_SECONDS = 60.0
+"""The longest single sleep, because a sleep does not notice a suspended machine or a changed clock."""
+FINISH_SECONDS = 2.0
+REPORTS_AT_ONCE = 4
+"""A receiver that hangs delays no other report, and yet the number of connections and processes is bounded."""
+
+
+class ScheduledReports:
+    """The background task that sends the reports. If it raises, the alarm engine opens a ticket and restarts it."""
+
+    def __init__(
+        self,
+        config: CfaConfig,
+        store: StateStore,
+        read_record: ReadRecord,
+        clock: Callable[[], float],
+        permit: Callable[[], float],
+    ) -> None:
+        """Create the task. ``permit`` returns the number of seconds for which this engine remains the active one."""
+        self._config, self._store, self._clock, self._permit = config, store, clock, permit
+        self._read_record = read_record
+        self._working, self._computing = asyncio.Semaphore(REPORTS_AT_ONCE), asyncio.Lock()
+
+    async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
+        """Send reports until cancelled. Return at once if none is configured."""
+        reports, store = self._config.all_reports, self._store
+        receivers = [
+            (report, [name for _, names in list_receivers(self._config, report) for name in names])
+            for report in reports
+        ]
+        marks = updated_marks(await store.run(store.reports_sent), receivers, self._clock())
+        await store.run(store.set_report_marks, marks)
+        if not reports:
+            return
+        await sleep(START_DELAY_SECONDS)
+        while True:
+            due = min(next_due_at(report, self._clock()) for report in reports)
+            results = await asyncio.gather(*map(self._catch_up, reports), return_exceptions=True)
+            if failed := [(report, error) for report, error in zip(reports, results, strict=True) if error]:
+                problems = (
+                    f"{report.title or report.id}: " * (len(reports) > 1) + str(error) for report, error in failed
+                )
+                raise ReportFailed("; ".join(problems)) from next(filter(None, results))
+            while (remaining := due - self._clock()) > 0:
+                await sleep(min(RECHECK_SECONDS, remaining))
+
+    async def _catch_up(self, report: ReportConfig) -> None:
+        """Send every edition that is due. If a receiver fails, its later ones are held back; the others continue."""
+        store, problems = self._store, dict[str, str]()
+        async with self._working:
+            before_first = (await store.run(store.reports_sent))[mark_key(report, BEFORE_FIRST)]
+            for period in due_periods(report, self._clock()):
+                if period_number(period) <= before_first:
+                    continue
+                edition = await self._load_or_publish(report, period)
+                for receiver, names in list_receivers(self._config, report):
+                    sent = await store.run(store.reports_sent)
+                    owed = (name for name in names if sent[mark_key(report, name)] < period_number(period))
+                    if waiting := [name for name in owed if name not in problems]:
+                        problems |= await _finish_before_cancel(self._send(report, period, edition, receiver, waiting))
+        if problems:
+            raise ReportFailed("; ".join(problems.values()))
+
+    async def _load_or_publish(self, report: ReportConfig, period: Period) -> Edition:
+        """Return the period's edition from disk, generating it first if it is missing."""
+        folder = self._config.reports_dir / edition_name(period.name, report.key)
+        if (edition := await asyncio.to_thread(read_edition, folder)) is None:
+            async with self._computing:
+                order = Order(self._config, report, period, self._clock())
+                await run_in_child("publish", await with_engine_state(order, self._store, self._read_record), folder)
+            if (edition := await asyncio.to_thread(read_edition, folder)) is None:
+                raise ReportFailed(f"the report in {folder} cannot be read")
+            await asyncio.to_thread(delete_old_editions, self._config.reports_dir)
+        return edition
+
+    async def _send(
+        self, report: ReportConfig, period: Period, edition: Edition, to: Receiver, names: list[str]
+    ) -> dict[str, str]:
+        """Deliver an edition, record who needs no retry, and return an error message for each name not reached."""
+        if self._permit() <= 0:
+            raise ReportFailed("this alarm engine is not the active one")
+        folder = self._config.reports_dir / edition_name(period.name, report.key)
+        failed = await deliver(edition, folder, to, names, self._clock())
+        done = [mark_key(report, name) for name in names if name not in failed or failed[name].permanent]
+        await self._store.run(self._store.mark_reported, done, period_number(period))
+        if reached := [name for name in names if name not in failed]:
+            logger.info("sent the report of %s to %s", folder.name, ", ".join(reached))
+        return {name: f"{name} did not get the report of {period.name}: {error}" for name, error in failed.items()}
+
+
+async def _finish_before_cancel(sending: Awaitable[dict[str, str]]) -> dict[str, str]:
+    """Await a delivery, giving it a moment to finish if cancelled.
+
+    Otherwise a reload between the mail server's response and our record of it would send the mail twice.
+    """
+    task = asyncio.ensure_future(sending)
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError:
+        await asyncio.gather(asyncio.wait_for(task, FINISH_SECONDS), return_exceptions=True)
+        raise

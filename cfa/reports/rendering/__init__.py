@@ -1,0 +1,1 @@
+"""Present a finished report as text, HTML, charts and spreadsheets."""

@@ -1,0 +1,89 @@
+"""Word each service's downtime as rows that add up to it, however many are shown (pure)."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from math import floor
+from typing import NamedTuple
+
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.rendering import wording
+from fivenines_core.model.formatting import join_names
+
+_WITHOUT_RECORD = {"estimated": "estimated from failed probes", "counted": "requests failed"}
+
+
+class Row(NamedTuple):
+    """One outage as people read it, in whole seconds."""
+
+    began_at: float
+    seconds: int
+    why: str
+    notes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Account:
+    """A service's figures with its ``outages``, the seconds of its ``blips``, and its incidents without downtime."""
+
+    title: str
+    line: ServiceUptime
+    outages: Sequence[Row]
+    blips: Sequence[int]
+    others: Sequence[tuple[ReportedIncident, Outage]]
+
+    def rows(self, most: int) -> tuple[list[Row], str]:
+        """Return the longest outages in order of time, and one line for all the remaining downtime."""
+        by_length = sorted(self.outages, key=lambda row: -row.seconds)
+        remaining = {"shorter outage": [row.seconds for row in by_length[most:]], "blip": self.blips}
+        rest = " and ".join(
+            f"{wording.exact(sum(seconds))} in {wording.counted(len(seconds), noun)}"
+            for noun, seconds in remaining.items()
+            if seconds
+        )
+        return sorted(by_length[:most]), f"and {rest}" if rest and by_length else rest
+
+
+def build_accounts(report: Report) -> list[Account]:
+    """Return an account for each service that has an uptime: the worst first, and removed ones last."""
+    incidents = {incident.id: incident for incident in report.incidents}
+    rows, others = defaultdict(list), defaultdict(list)
+    for row in report.downtime:
+        if row.downtime_seconds:
+            rows[row.service].append(row)
+    explained = {(row.incident, row.service) for row in report.downtime}
+    for outage in report.outages:
+        incident = incidents.get(outage.incident)
+        is_notified = incident and incident.severity != "watch" and not incident.is_job
+        if is_notified and (outage.incident, outage.service) not in explained:
+            others[outage.service].append((incidents[outage.incident], outage))
+    accounts = []
+    for line in report.uptime:
+        own = rows[line.service]
+        seconds = _whole_seconds([row.downtime_seconds for row in own], round(line.downtime_seconds or 0))
+        pairs = list(zip(own, seconds, strict=True))
+        outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
+        blips = [whole for row, whole in pairs if row.kind == "blip"]
+        accounts.append(Account(report.title_of(line.service), line, outages, blips, others[line.service]))
+    return accounts
+
+
+def _whole_seconds(parts: Sequence[float], total: int) -> list[int]:
+    """Round the parts so that they add up to ``total``: those with the largest fractions are rounded up."""
+    whole = [floor(part) for part in parts]
+    for index in sorted(range(len(parts)), key=lambda index: whole[index] - parts[index])[: total - sum(whole)]:
+        whole[index] += 1
+    return whole
+
+
+def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, ReportedIncident]) -> Row:
+    why = row.summary or _WITHOUT_RECORD.get(row.kind, "outage")
+    if row.caused_by:
+        why = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
+    if row.is_recorded and (lasted := row.ended_at - row.began_at) > 1.1 * row.downtime_seconds + 1:
+        why += f" (spread over {wording.duration(lasted)})"
+    if row.is_ongoing:
+        why += "; still failing"
+    incident = incidents.get(row.incident or "")
+    return Row(row.began_at, seconds, why, (incident.own_notes if incident else ()) or row.updates)

@@ -1,0 +1,386 @@
+"""Select, group and order the contents of the HTML report and its mail (pure).
+
+:mod:`cfa.reports.rendering.page` passes the results to the templates. A figure is the availability of one scope, such as a
+service, a table or a zone. Its source says who counted (servers, canaries or customers), and whether they counted
+single attempts or whole calls with retries. Its view is the formula used; see :data:`cfa.reports.model.report.View`.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from cfa.reports.figures.summary import worst_first
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.report import (
+    SOURCE_PRIORITY,
+    AvailabilityFigure,
+    DayLine,
+    LatencyLine,
+    LocationLine,
+    Report,
+    ScopeSummary,
+    TotalLine,
+    source_rank,
+)
+from cfa.reports.rendering import trend_wording, wording
+from cfa.reports.rendering.accounts import Account
+from cfa.reports.rendering.heartbeats import jobs_outcome
+from fivenines_core.model.formatting import join_names
+from fivenines_core.model.subject import service_of
+
+SOURCES = tuple(wording.SOURCES)
+"""The values of :attr:`cfa.reports.model.report.AvailabilityFigure.source`, in display order."""
+MIN_COVERAGE = 0.9
+"""Below this fraction of observed time, even the shortest summary mentions the coverage."""
+MAX_NAMED_SERVICES = 3
+SERVICE_TITLES = ("Checks", "Parts of services")
+TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Locations", "Zones of the servers", "Reads and writes")
+
+
+@dataclass(frozen=True, slots=True)
+class Headline:
+    """The contents of the page for the region, or for a service that has no uptime, such as a DynamoDB table.
+
+    ``figure`` is the availability from the preferred source, and ``others`` holds that from the remaining sources.
+    ``summary`` is None if the report came from an older alarm engine.
+    """
+
+    name: str
+    title: str
+    figure: AvailabilityFigure
+    days: tuple[DayLine, ...]
+    others: tuple[AvailabilityFigure, ...]
+    summary: ScopeSummary | None
+    latency: LatencyLine | None
+    outages: tuple[tuple[ReportedIncident, Outage], ...]
+    locations: tuple[LocationLine, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Section:
+    """One table in the report. ``rows`` maps (scope, source) to its figures, one per view.
+
+    ``by_letter``: the SLA view is shown too. ``judged``: the scopes have an objective to be compared with.
+    ``left_out``: the number of further scopes that have no figures.
+    """
+
+    title: str
+    rows: dict[tuple[str, str], list[AvailabilityFigure]]
+    by_letter: bool
+    judged: bool
+    left_out: int
+
+
+def has_store(report: Report) -> bool:
+    """Return True if the report covers the tables of a data store such as DynamoDB, not only the user's services."""
+    return any(figure.scope_kind == "table" and not figure.of_service for figure in report.figures)
+
+
+def with_uptime(report: Report) -> set[str]:
+    """Return the services that are judged by their uptime, and not by counts of requests."""
+    return {line.service for line in report.uptime}
+
+
+def counts_requests(report: Report) -> bool:
+    """Return False if uptime is the only measure in the report."""
+    return not report.uptime or has_store(report) or bool(ranked_totals(report, "service"))
+
+
+def report_title(report: Report) -> str:
+    """Return the report's own title, or one that names the region, its only service or the number of services."""
+    services = {line.service for line in report.uptime if not line.removed}
+    services |= {line.scope for line in ranked_totals(report, "service")}
+    groups = {"service": services, "job": report.jobs.keys() - services}
+    subject = " and ".join(wording.counted(len(names), noun) for noun, names in groups.items() if names)
+    if len(names := services | report.jobs.keys()) == 1:
+        subject = report.title_of(names.pop())
+    if has_store(report) or not subject:
+        subject = report.region
+    return report.title or (f"Availability of {subject}" if subject else "Availability")
+
+
+def sources_with_data(report: Report) -> list[str]:
+    """Return the sources that have any data, in display order."""
+    present = {figure.source for figure in report.figures}
+    return [name for name in SOURCES if name in present]
+
+
+def build_headlines(report: Report) -> list[Headline]:
+    """Return a headline for each service without an uptime, worst first, then one for the region if it covers more."""
+    by_scope: dict[tuple[str, str], dict[str, AvailabilityFigure]] = defaultdict(dict)
+    for figure in report.figures:
+        if figure.scope_kind in ("service", "region") and _is_default_view(figure):
+            by_scope[figure.scope_kind, figure.scope][figure.source] = figure
+    days = defaultdict(list)
+    for day in report.days:
+        days[day.scope_kind, day.scope, day.source].append(day)
+    region_title = (
+        f"{report.region}, everything together" if any(kind == "service" for kind, _ in by_scope) else report.region
+    )
+    summaries = {(summary.scope_kind, summary.scope): summary for summary in report.summaries}
+    notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
+    pages, locations = [], locations_by_service(report)
+    for name in with_uptime(report):
+        by_scope.pop(("service", name), None)
+    for (kind, scope), by_source in by_scope.items():
+        first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
+        pages.append(
+            Headline(
+                name=scope or region_title,
+                title=report.title_of(scope) or region_title,
+                figure=first,
+                days=tuple(days[kind, scope, first.source]),
+                others=tuple(others),
+                summary=summaries.get((kind, scope)),
+                latency=next((line for line in report.latency if line.scope == scope and line.n), None),
+                outages=tuple(outage_rows(notified, scope or None, report)),
+                locations=tuple(locations.get(scope, ()) if scope else ()),
+            )
+        )
+    services = [page for page in pages if page.figure.scope_kind == "service"]
+    services.sort(key=lambda page: worst_first(page.figure))
+    show_region = not (services or report.uptime) or has_store(report)
+    return services + [page for page in pages if page.figure.scope_kind == "region" and show_region]
+
+
+def locations_by_service(report: Report) -> dict[str, list[LocationLine]]:
+    """Return each service's lines by location, and under "" those of all services. Empty with only one location."""
+    by_service = defaultdict(list)
+    if len({line.location for line in report.locations}) > 1:
+        for line in report.locations:
+            by_service[line.scope].append(line)
+    return dict(by_service)
+
+
+def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
+    """Return one total for each table, or each service without an uptime, from its preferred source, worst first."""
+    skipped = with_uptime(report) if kind == "service" else ()
+    lines = sorted(
+        (line for line in report.totals if line.scope_kind == kind and line.scope not in skipped),
+        key=lambda line: -source_rank(line.source),
+    )
+    return sorted({line.scope: line for line in lines}.values(), key=worst_first)
+
+
+def _services_outcome(report: Report) -> str:
+    """Count the verdicts of the services that still exist."""
+    current, totals = [line for line in report.uptime if not line.removed], ranked_totals(report, "service")
+    if not current:
+        return wording.outcome("service", totals, report.title_of) if totals else ""
+    count = len(current) + len(totals)
+    if count == 1:
+        (line,) = current
+        if line.uptime_verdict == "not_enough_watched":
+            return f"{report.title_of(line.service)} was {wording.uptime_verdict(line)}"
+        return f"{report.title_of(line.service)} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
+    tally = Counter([*(line.uptime_verdict for line in current), *(wording.VERDICTS[line.verdict] for line in totals)])
+    met, missed = tally["met"], tally["missed"]
+    if not (unjudged := count - met - missed):
+        return f"{met:,} of {count:,} services met their objective"
+    if unjudged == count:
+        return f"{count:,} services were not watched long enough for a verdict"
+    judged = f"{met or missed:,} of {count:,} services {'met' if met else 'missed'} their objective"
+    return judged + f", {missed:,} missed it" * bool(met and missed) + f"; no verdict on {unjudged:,}"
+
+
+def verdicts(report: Report) -> str:
+    """Count who met their objective. Jobs are mentioned only if there is nothing else."""
+    phrases = [_services_outcome(report)]
+    if tables := ranked_totals(report, "table"):
+        phrases.append(wording.outcome("table", tables, report.title_of))
+    best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
+    if best_coverage < MIN_COVERAGE:
+        phrases.append(wording.coverage(best_coverage))
+    return "; ".join(filter(None, phrases)) or jobs_outcome(report) or "No service or table was observed"
+
+
+def one_line_summary(report: Report) -> str:
+    """Summarise the report in one line, for the mail's subject and the list of reports."""
+    current = [line for line in report.uptime if not line.removed]
+    missed = [report.title_of(line.service) for line in current if line.uptime_verdict == "missed"]
+    names = f"missed: {', '.join(missed)}" if current[1:] and 0 < len(missed) <= MAX_NAMED_SERVICES else ""
+    summary = "; ".join(filter(None, dict.fromkeys((verdicts(report), names, jobs_outcome(report)))))
+    return f"{summary}. {note}" if (note := cut_off_note(report)) else summary
+
+
+def counted_until(report: Report) -> str:
+    """Return a clause with the end of a running period's counts. Empty for the long-term history, which ends earlier."""
+    is_running = report.start <= report.computed_at < report.end and report.incidents_known
+    until = report.until if counts_requests(report) else report.computed_at
+    return f", counted until {report.span.format_time(until)}" if is_running else ""
+
+
+def uncounted_services(report: Report) -> list[str]:
+    """Return the services with an outage that lasts beyond the counts, which lag the incidents by up to five minutes."""
+    up_to_date = with_uptime(report)
+    services = (
+        outage.service
+        for incident in report.incidents
+        if (incident.failures or incident.severity == "page") and not incident.is_job
+        for outage in incident.outages
+        if outage.overlaps(report.until, report.end) and outage.service not in up_to_date
+    )
+    return list(dict.fromkeys(services)) if report.until < report.end else []
+
+
+def cut_off_note(report: Report) -> str:
+    """Say until when a running period is counted, if an outage is missing from the counts; otherwise return ""."""
+    titles = [report.title_of(service) for service in uncounted_services(report)]
+    if not titles:
+        return ""
+    names = join_names(titles) if len(titles) <= MAX_NAMED_SERVICES else wording.counted(len(titles), "service")
+    return f"Later failures of {names} are not counted yet: the figures end at {report.span.format_time(report.until)}."
+
+
+def describe_failures(page: Headline, report: Report) -> str:
+    """Return the sentences below the availability figure, on incidents, failed requests and coverage.
+
+    A ticket without failures, such as one for an expiring certificate, adds no incident time.
+    """
+    spans = [
+        (outage.began_at, outage.ended_at)
+        for incident, outage in page.outages
+        if (incident.failures or incident.severity == "page") and incident.category != "latency"
+    ]
+    incidents = {incident.id for incident, _ in page.outages}
+    end = min(report.end, report.computed_at)
+    seconds = _watched_seconds(((max(began, report.start), min(ended or end, end)) for began, ended in spans), report)
+    incident_sentence = wording.counted(len(incidents), "incident") + (
+        f", {wording.duration(seconds)} in all. " if seconds else ". "
+    )
+    caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""
+    requests = wording.describe_failed_requests(page.figure.bad, page.figure.n)
+    uncounted = uncounted_services(report)
+    if page.name in uncounted or (uncounted and page.figure.scope_kind == "region"):
+        until = report.span.format_time(report.until)
+        requests = f"{requests.removesuffix('.')} until {until}; later failures are not counted yet."
+    return (incident_sentence if incidents else "") + requests + caveat
+
+
+def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
+    """Yield the page's summary cards as (label, text) lines for the mail."""
+    if (summary := page.summary) is None:
+        return
+    yield "Error budget of 30 days", wording.budget(summary.shown_budget_left)
+    yield (
+        "Last four weeks",
+        " → ".join(wording.against(ratio, page.figure.objective) for ratio in summary.weeks.values()),
+    )
+    if summary.slowest_hour is not None:
+        yield (
+            "Slowest hour",
+            f"{report.span.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})",
+        )
+    yield "Without data", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
+    if len(page.locations) > 1:
+        yield "By location", wording.describe_locations(page.locations, page.figure.objective)
+
+
+def remarks(account: Account, most: int, report: Report) -> Iterator[tuple[str, str]]:
+    """Yield labelled lines on a service's incidents that have no row of downtime."""
+    for incident, outage in account.others[:most]:
+        when = f"{report.span.format_time(outage.began_at)}, {wording.duration(outage.duration_seconds)}"
+        what = (incident.title or incident.summary).removeprefix(f"{account.title}: ")
+        label = "Page" if incident.severity == "page" else "Ticket"
+        yield label, f"{what} ({when})" + "".join(f" “{note}”" for note in incident.notes)
+    if rest := account.others[most:]:
+        yield "Also", wording.counted(len(rest), "more incident")
+
+
+def trend_warnings(report: Report) -> list[tuple[str, str]]:
+    """Return the trends that call for action, as labelled lines for the mail."""
+    if (trends := report.trends) is None:
+        return []
+    return [
+        (f"{trend.title}, {label.lower()}", text)
+        for trend in trends.services
+        for label, text in trend_wording.warnings(trend, trends)
+    ]
+
+
+def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:
+    """Return the region's figures in every view, grouped by source. Empty unless an SLA is configured."""
+    region = [figure for figure in report.figures if figure.scope_kind == "region" and report.sla]
+    return [
+        (name, [figure for figure in region if figure.source == name]) for name in sources_with_data(report) if region
+    ]
+
+
+def build_sections(report: Report) -> list[Section]:
+    """Return the report's tables, starting with those about services."""
+    rows: dict[str, dict[tuple[str, str], list[AvailabilityFigure]]] = {title: defaultdict(list) for title in TITLES}
+    for figure in sorted(report.figures, key=lambda figure: (figure.scope, SOURCES.index(figure.source))):
+        title = _section_title(figure)
+        if title and (_is_default_view(figure) or (report.sla and not figure.of_service)):
+            rows[title][figure.scope, figure.source].append(figure)
+    is_store = has_store(report)
+    for title in ("Tables", *SERVICE_TITLES):
+        rows[title] = dict(sorted(rows[title].items(), key=lambda row: worst_first(row[1][-1])))
+    return [
+        Section(
+            title=title,
+            rows=section_rows,
+            by_letter=bool(report.sla) and title not in SERVICE_TITLES,
+            judged=title == "Parts of services" or (is_store and title != "Checks"),
+            left_out=report.left_out.get({"Tables": "table", "Parts of services": "part"}.get(title, ""), 0),
+        )
+        for title, section_rows in rows.items()
+        if section_rows and (title != "Reads and writes" or len({scope for scope, _ in section_rows}) > 1)
+    ]
+
+
+def _is_default_view(figure: AvailabilityFigure) -> bool:
+    """Return True for the customer view, or the request view for servers, which see only requests they answered."""
+    return figure.view == ("requests" if figure.vantage == "server" else "customer")
+
+
+def _section_title(figure: AvailabilityFigure) -> str:
+    """Return the title of the figure's table; empty for headlines and for a component that is the entire service."""
+    if figure.scope_kind == "zone":
+        return "Zones of the servers" if figure.vantage == "server" else "Locations"
+    if figure.scope_kind == "table" and figure.of_service:
+        return "Parts of services" if service_of(figure.scope) else ""
+    titles = {"table": "Tables", "endpoint": "Checks" if figure.of_service else "Endpoints", "side": "Reads and writes"}
+    return titles.get(figure.scope_kind, "")
+
+
+def paged_seconds(report: Report) -> float:
+    """Return the total duration of the outages of all paging incidents. Overlaps count once."""
+    outages = (
+        outage for incident in report.incidents if incident.severity == "page" for outage in incident.outages_of(None)
+    )
+    return _watched_seconds(((outage.began_at, outage.ended_at) for outage in outages), report)
+
+
+def outage_rows(
+    incidents: Iterable[ReportedIncident], service: str | None, report: Report
+) -> list[tuple[ReportedIncident, Outage]]:
+    """Return the period's outages of one service, or for None of whole incidents, each with its incident."""
+    rows = [
+        (incident, outage)
+        for incident in incidents
+        for outage in incident.outages_of(service)
+        if outage.overlaps(report.start, report.end)
+    ]
+    return sorted(rows, key=lambda row: row[1].began_at)
+
+
+def off_seconds(outage: Outage, report: Report) -> float:
+    """Return the time within an outage in which fivenines was off."""
+    span = [(outage.began_at, outage.ended_at)]
+    return round(_union_seconds(span, report.computed_at) - _watched_seconds(span, report))
+
+
+def _watched_seconds(episodes: Iterable[tuple[float, float | None]], report: Report) -> float:
+    """Return the time that the episodes cover, leaving out the time in which fivenines was off."""
+    now = report.computed_at
+    return _union_seconds((*episodes, *report.off_spans), now) - _union_seconds(report.off_spans, now)
+
+
+def _union_seconds(episodes: Iterable[tuple[float, float | None]], now: float) -> float:
+    spans = sorted((began, now if ended is None else ended) for began, ended in episodes)
+    seconds, reached = 0.0, float("-inf")
+    for began, ended in spans:
+        seconds += max(0.0, ended - max(began, reached))
+        reached = max(reached, ended)
+    return seconds

@@ -1,0 +1,136 @@
+"""Render the report as a self-contained HTML page and as a mail body, with Jinja templates (shell)."""
+
+import datetime as dt
+from pathlib import Path
+from typing import Any
+
+import jinja2
+import numpy as np
+
+from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip
+from cfa.reports.model.report import Report
+from cfa.reports.rendering import layout, trend_wording, wording
+from cfa.reports.rendering.accounts import build_accounts
+from cfa.reports.rendering.heartbeats import job_lines
+from cfa.reports.rendering.overview import MAX_CHARS, build_overview
+from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
+from fivenines_core.model.plain_text import one_line, shorten
+
+PAGE_ROWS = 1000
+MAIL_ROWS = 10
+"""The maximum number of rows per list in the mail, because Gmail clips long messages."""
+
+
+def render(
+    report: Report, max_rows: int = PAGE_ROWS, max_services: int | None = None, *, on_paper: bool = False
+) -> str:
+    """Render the HTML page, which loads no external resources.
+
+    Each list is cut after ``max_rows`` rows, with a note on where to find the rest. Only the worst ``max_services``
+    services get details and trends. ``on_paper`` leaves out what the page folds away.
+    """
+    headlines = layout.build_headlines(report)
+    pageless = [] if max_services is None else [one for one in headlines if one.figure.of_service][max_services:]
+    sources = layout.sources_with_data(report)
+    return _render_template(
+        "report.html.j2",
+        report,
+        most=max_rows,
+        on_paper=on_paper,
+        counts_requests=layout.counts_requests(report),
+        probes={
+            line.scope: line.ratio for line in report.totals if (line.scope_kind, line.source) == ("service", "canary")
+        },
+        max_services=max_services,
+        headlines=headlines,
+        pageless={one.name for one in pageless},
+        locations=layout.locations_by_service(report),
+        has_store=layout.has_store(report),
+        sources=sources,
+        by_letter=layout.sla_figures_by_source(report),
+        sections=layout.build_sections(report),
+        strips=[(name, _render_source_strip(report, name)) for name in sources],
+        outages=layout.outage_rows((incident for incident in report.incidents if not incident.blip), None, report),
+        incident_seconds=layout.paged_seconds(report),
+    )
+
+
+def render_mail_body(report: Report, link: str) -> tuple[str, str]:
+    """Render the mail as text and as HTML. Mail clients drop SVG and style sheets, so it uses inline-styled tables."""
+    values = {
+        "most": MAIL_ROWS,
+        "link": "" if report.public else link,
+        "headlines": layout.build_headlines(report),
+        "warnings": layout.trend_warnings(report),
+    }
+    text, html = (_render_template(f"mail.{kind}.j2", report, **values) for kind in ("txt", "html"))
+    return text, html
+
+
+def _environment(report: Report) -> jinja2.Environment:
+    environment = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
+        autoescape=jinja2.select_autoescape(["html.j2"]),
+        trim_blocks=True,
+        lstrip_blocks=True,
+        undefined=jinja2.StrictUndefined,
+    )
+    names = (
+        "against",
+        "availability",
+        "budget",
+        "coverage",
+        "duration",
+        "exact",
+        "impact",
+        "budget_cost",
+        "time_to_page",
+        "interval",
+        "percent",
+        "within",
+    )
+    filters: dict[str, Any] = {
+        "stamp": lambda at: f"{report.span.local(at):%Y-%m-%d %H:%M:%S}",
+        "local": report.span.format_time,
+        "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
+        "number": lambda value: f"{value:,}",
+        "service_title": report.title_of,
+        "off_seconds": lambda outage: layout.off_seconds(outage, report),
+        "brief": lambda text: shorten(one_line(text), MAX_CHARS),
+        "remarks": lambda account, most: layout.remarks(account, most, report),
+        "in_time": wording.in_time,
+        "facts": lambda page: layout.mail_facts(page, report),
+        "story": lambda page: layout.describe_failures(page, report),
+    }
+    environment.filters |= filters | {name: getattr(wording, name) for name in names}
+    environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
+    environment.globals |= {"trend_wording": trend_wording, "weeks_chart": weeks_chart, "hours_chart": hours_chart}
+    return environment
+
+
+def _render_template(template: str, report: Report, **values: Any) -> str:
+    accounts = build_accounts(report)
+    overview = build_overview(report, accounts)
+    return (
+        _environment(report)
+        .get_template(template)
+        .render(
+            report=report,
+            title=layout.report_title(report),
+            accounts=accounts,
+            detailed=[one for one in accounts if overview.leaves_out(one)],
+            overview=overview,
+            jobs=job_lines(report),
+            counted_until=layout.counted_until(report),
+            cut_off_note=layout.cut_off_note(report),
+            lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
+            **values,
+        )
+    )
+
+
+def _render_source_strip(report: Report, source: str) -> str:
+    counts = {line.start: (line.good, line.bad) for line in report.timeline if line.source == source}
+    starts = report.span.starts_until(report.until)
+    good, bad = np.array([counts.get(start, (0, 0)) for start in starts], dtype=np.int64).reshape(-1, 2).T
+    return strip(merge_runs(starts, good, bad), report.span)

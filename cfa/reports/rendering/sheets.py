@@ -1,0 +1,197 @@
+"""Write the report's tables as CSV, XLSX and Parquet files (shell)."""
+
+import csv
+import datetime as dt
+import io
+import re
+from collections.abc import Iterator
+from dataclasses import MISSING, dataclass, fields
+from pathlib import Path
+from typing import Any
+
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.report import (
+    AvailabilityFigure,
+    CoverageLine,
+    DayLine,
+    IntervalLine,
+    JobRuns,
+    LatencyLine,
+    LocationLine,
+    Report,
+    ServiceUptime,
+    TotalLine,
+)
+from cfa.reports.model.trend_model import WeekTrend
+
+TABLES: dict[str, tuple[str, type]] = {
+    "totals": ("totals", TotalLine),
+    "figures": ("figures", AvailabilityFigure),
+    "days": ("days", DayLine),
+    "latency": ("latency", LatencyLine),
+    "intervals": ("timeline", IntervalLine),
+    "coverage": ("coverage", CoverageLine),
+    "incidents": ("incidents", ReportedIncident),
+    "outages": ("outages", Outage),
+    "weeks": ("weeks", WeekTrend),
+    "locations": ("locations", LocationLine),
+    "uptime": ("uptime", ServiceUptime),
+    "runs": ("runs", JobRuns),
+}
+"""File name suffixes, mapped to the attribute of the report that holds the rows, and to their type."""
+TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", "closed_at", "episodes")
+"""Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
+FIRST_TRAILING = {"incidents": "failing_seconds", "outages": "downtime_seconds", "weeks": "uptime"}
+"""From these on, columns go after the ``_utc`` columns, because programs may read the earlier ones by position."""
+JSON_ONLY = ("outages", "planned", "own_notes")
+RATIO_COLUMNS = (
+    "ratio",
+    "low",
+    "high",
+    "objective",
+    "coverage",
+    "budget_burned",
+    "failure_ratio",
+    "uptime",
+    "downtime_budget_remaining",
+)
+SHEET_ROWS = 1_048_575
+"""The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""
+_MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
+NOT_TEXT = re.compile(rf"(?i)\s*[-=+@']|(true|false|(?=.*\d)([-+\d\s.,:/%$€£()et]|[ap]m|({_MONTH})[a-z]{{0,6}}+)++)$")
+"""Matches text that a spreadsheet would read as a formula, a number, a date or a boolean."""
+
+
+@dataclass(frozen=True, slots=True)
+class SheetColumn:
+    """A named column whose values are of type ``kind`` or None."""
+
+    name: str
+    kind: type
+    values: list[Any]
+
+
+def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
+    """Yield each table's name and columns, even if it has no rows. Fields with a default come after the others."""
+    for table, (attribute, row_type) in TABLES.items():
+        columns, times, last = [], [], list[SheetColumn]()
+        rows, own_fields = (
+            getattr(report, attribute),
+            [field for field in fields(row_type) if field.name not in JSON_ONLY],
+        )
+        if report.public and not rows and table not in ("uptime", "outages"):
+            continue
+        for field in sorted(own_fields, key=lambda candidate: candidate.default is not MISSING):
+            name, hint = field.name, field.type
+            values = [getattr(row, name) for row in rows]
+            kind = next(
+                (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
+            )
+            column = SheetColumn(name, kind, [_to_text(value) for value in values] if kind is str else values)
+            if last or name == FIRST_TRAILING.get(table):
+                last.append(column)
+            else:
+                columns.append(column)
+            if name in TIME_COLUMNS:
+                times.append(
+                    SheetColumn(
+                        f"{name}_utc", str if kind is str else dt.datetime, [_to_utc(value) for value in values]
+                    )
+                )
+        yield table, columns + times + last
+
+
+def _to_text(value: Any) -> Any:
+    if isinstance(value, dict):
+        return " ".join(f"{key}={item}" for key, item in value.items())
+    return " ".join(str(item) for item in value) if isinstance(value, tuple) else value
+
+
+def _to_utc(at: Any) -> Any:
+    if isinstance(at, tuple):
+        return " ".join(f"{_to_iso(_to_utc(start))}/{_to_iso(_to_utc(end))}" for start, end in at)
+    return None if at is None else dt.datetime.fromtimestamp(at, tz=dt.UTC)
+
+
+def _to_iso(at: dt.datetime | None) -> str:
+    return "" if at is None else at.isoformat().replace("+00:00", "Z")
+
+
+def write_csv(report: Report, stem: Path) -> Iterator[Path]:
+    """Write ``STEM-TABLE.csv`` for every table, and yield the paths."""
+    for name, columns in _build_tables(report):
+        path = Path(f"{stem}-{name}.csv")
+        with path.open("w", encoding="utf-8-sig", newline="") as file:
+            lines = csv.writer(file, lineterminator="\n")
+            lines.writerow(column.name for column in columns)
+            lines.writerows(zip(*map(_csv_values, columns), strict=True))
+        yield path
+
+
+def _csv_values(column: SheetColumn) -> list[Any]:
+    if column.kind is dt.datetime:
+        return [_to_iso(value) for value in column.values]
+    if column.kind is str and column.name not in ("day", "episodes", "episodes_utc"):
+        return [f"'{value}" if value and NOT_TEXT.match(value) else value for value in column.values]
+    return column.values
+
+
+def write_parquet(report: Report, stem: Path) -> Iterator[Path]:
+    """Write ``STEM-TABLE.parquet`` for every table, and yield the paths. Column types are the same every week."""
+    import pyarrow as pa  # noqa: PLC0415 -- slow to load
+    import pyarrow.parquet as pq  # noqa: PLC0415
+
+    types = {bool: "bool", int: "int64", float: "float64", str: "string", dt.datetime: pa.timestamp("us", "UTC")}
+    for name, columns in _build_tables(report):
+        path = Path(f"{stem}-{name}.parquet")
+        with path.open("wb") as file:
+            pq.write_table(
+                pa.table({column.name: pa.array(column.values, types[column.kind]) for column in columns}), file
+            )
+        yield path
+
+
+def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
+    """Write ``STEM.xlsx`` with a sheet per table, and yield its path. Cells are typed by column, so text stays text."""
+    import xlsxwriter  # noqa: PLC0415 -- slow to load
+
+    data, path = io.BytesIO(), Path(f"{stem}.xlsx")
+    with xlsxwriter.Workbook(data, {"constant_memory": True, "remove_timezone": True}) as book:
+        book.set_properties({"title": f"Availability {report.span}"})
+        for name, columns in _build_tables(report):
+            count = len(columns[0].values)
+            for first in range(0, count or 1, SHEET_ROWS):
+                title = f"{name} {first // SHEET_ROWS + 1}" if first else name
+                _write_sheet(book, title, columns, range(first, min(count, first + SHEET_ROWS)))
+    path.write_bytes(data.getvalue())
+    yield path
+
+
+def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range) -> None:
+    sheet = book.add_worksheet(title)
+
+    def write_text(row: int, column_index: int, value: str) -> None:
+        if value.startswith("<r>") and value.endswith("</r>"):  # XlsxWriter would mistake it for its own markup
+            sheet.write_rich_string(row, column_index, value[0], value[1], value[2:])
+        else:
+            sheet.write_string(row, column_index, value)
+
+    number_formats = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
+    for position, column in enumerate(columns):
+        cell_format = book.add_format(
+            {"num_format": "0.00000%" if column.name in RATIO_COLUMNS else number_formats.get(column.kind, "General")}
+        )
+        width = max([len(column.name) + 2, *(len(str(value)) for value in column.values[:100])])
+        sheet.set_column(position, position, 12 if column.name in RATIO_COLUMNS else min(width + 4, 60), cell_format)
+    sheet.write_row(0, 0, [column.name for column in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))
+    sheet.freeze_panes(1, 0)
+    sheet.autofilter(0, 0, len(rows), len(columns) - 1)
+    writers = {str: write_text, bool: sheet.write_boolean, dt.datetime: sheet.write_datetime}
+    cells = [
+        (position, writers.get(column.kind, sheet.write_number), column.values)
+        for position, column in enumerate(columns)
+    ]
+    for row, index in enumerate(rows, 1):
+        for position, write, values in cells:
+            if values[index] is not None:
+                write(row, position, values[index])

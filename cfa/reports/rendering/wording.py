@@ -1,0 +1,240 @@
+"""Format the report's numbers as human-readable text; the templates use these functions as filters (pure)."""
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from math import ceil, floor, log10
+
+from cfa.reports.model.incidents import Outage
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, ServiceUptime, TotalLine
+from cfa.services.uptime import MIN_WATCHED
+from fivenines_core.model import formatting
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+
+SOURCES = {
+    "server": "Servers",
+    "canary": "Canaries",
+    "canary_call": "Canaries, calls with retries",
+    "customer": "Customers' SDKs, attempts",
+    "customer_call": "Customers' SDKs, calls with retries",
+}
+"""Display names for the values of :attr:`cfa.reports.model.report.AvailabilityFigure.source`."""
+VIEWS = {"sla": "SLA view", "requests": "Request availability", "customer": "Customer view"}
+PLACES = {
+    "zone": "in zone {}",
+    "observer_zone": "from location {}",
+    "host": "from {}",
+    "endpoint": "on {}",
+    "router": "at {}",
+}
+"""The phrase for each key of an incident's scope."""
+MAIL_LOCATIONS = 3
+VERDICTS = {"ok": "met", "breach": "missed", "not_enough_evidence": "not enough evidence", "unobserved": "unobserved"}
+
+
+def availability(ratio: float | None, decimals: int = 5) -> str:
+    """Format a ratio as a percentage, rounded down so that 99.999996 % is never shown as 100 %.
+
+    Exactly 0 and 1 are shown without decimals.
+    """
+    if ratio is None:
+        return "–"
+    if ratio in (0.0, 1.0):
+        return f"{ratio * 100:.0f} %"
+    steps = 10**decimals
+    return f"{floor(round(ratio * 100 * steps, 4)) / steps:.{decimals}f} %"
+
+
+def coverage(fraction: float) -> str:
+    """Describe the fraction of the time that was observed."""
+    if fraction == 1.0:
+        return "watched all the time"
+    return f"watched {availability(fraction, 0) if fraction >= 0.01 else 'less than 1 %'} of the time"
+
+
+def interval(figure: AvailabilityFigure) -> str:
+    """Format the confidence interval as ``[99.98112 %, 99.99987 %]``. Empty for the SLA view, which has none."""
+    if figure.low is None or figure.high is None:
+        return ""
+    return f"[{availability(figure.low)}, {availability(figure.high)}]"
+
+
+def duration(seconds: float | None) -> str:
+    """Format a duration as pages and the console do. None is that of something that has not ended."""
+    return "still open" if seconds is None else formatting.duration(seconds)
+
+
+def exact(seconds: float | None) -> str:
+    """Format a duration to the second, so that a reader can add several: ``26 h 5 min 3 s``."""
+    if seconds is None:
+        return "–"
+    whole = round(seconds)
+    parts = ((whole // 3600, "h"), (whole // 60 % 60, "min"), (whole % 60, "s"))
+    return " ".join(f"{count} {unit}" for count, unit in parts if count) or "0 s"
+
+
+def period_name(period: Period) -> str:
+    """Return ``Week 52``, ``February 2027`` or ``Mon 16 Nov``."""
+    first = period.local(period.start)
+    if "W" in period.name:
+        return f"Week {first.isocalendar().week}"
+    return f"{first:%B %Y}" if period.name.count("-") == 1 else f"{first:%a %d %b}"
+
+
+def uptime_verdict(line: ServiceUptime) -> str:
+    """Return ``missed 99.9 %``, ``met 99.9 %`` or why there is no verdict. A removed service's objective is not known."""
+    if line.removed:
+        return "removed"
+    if line.uptime_verdict != "not_enough_watched":
+        return f"{line.uptime_verdict} {percent(line.objective)}"
+    return _watched(line)
+
+
+def _watched(line: ServiceUptime) -> str:
+    for size, unit in ((86_400, "day"), (3_600, "hour"), (60, "minute"), (1, "second")):
+        if line.watched_seconds >= size:
+            return f"watched for only {counted(int(line.watched_seconds // size), unit)}"
+    return "not watched"
+
+
+def allowed(line: ServiceUptime) -> str:
+    """Format the allowed downtime, rounded down so that one second more is a miss."""
+    return "–" if line.removed else exact(floor(line.downtime_allowed_seconds or 0))
+
+
+def downtime(line: ServiceUptime, period: Period) -> str:
+    """Return text such as ``down 17 min 10 s, 10 min 4 s allowed``."""
+    if line.downtime_seconds is None:
+        return "downtime not known"
+    down = f"down {exact(line.downtime_seconds)}{' (estimated)' * line.uptime_estimated}"
+    has_gaps = line.uptime_verdict == "missed" and line.watched_seconds < MIN_WATCHED * (period.end - period.start)
+    return down if line.removed else f"{down}, {allowed(line)} allowed" + f"; {_watched(line)}" * has_gaps
+
+
+def share_in_time(line: LatencyLine) -> str:
+    """Return text such as ``97.10 % within 500 ms``."""
+    return f"{against(line.ratio, line.objective)} within {line.limit_ms:,} ms"
+
+
+def percent(ratio: float) -> str:
+    """Format an objective as a percentage, without rounding."""
+    return f"{ratio * 100:.10g} %"
+
+
+def against(ratio: float | None, objective: float) -> str:
+    """Format an availability with one more decimal than its objective has, and at least two."""
+    return availability(ratio, max(2, ceil(round(-log10(max(1 - objective, 1e-6)), 6)) - 1))
+
+
+def counted(count: int, noun: str) -> str:
+    """Format a count with its noun: ``1 incident``, ``2 incidents``."""
+    return f"{count:,} {noun}{'s' * (count != 1)}"
+
+
+def describe_failed_requests(bad: int, n: int) -> str:
+    """Return a sentence that states how many of ``n`` requests failed."""
+    if not bad:
+        return f"None of {counted(n, 'request')} failed."
+    if bad * 10 > n:
+        return f"{bad:,} of {counted(n, 'request')} failed."
+    return f"About 1 in {float(f'{n / bad:.2g}'):,.0f} requests failed."
+
+
+def budget(left: float | None) -> str:
+    """Format the remaining error budget: ``61 % left``, ``12 % over``, ``spent 3.4 times``."""
+    if left is None:
+        return "–"
+    if left <= -1:
+        return f"spent {1 - left:,.1f} times"
+    return f"{availability(left, 0)} left" if left >= 0 else f"{ceil(round(-left * 100, 6))} % over"
+
+
+def within(bound_ms: float | None) -> str:
+    """Describe a 99th percentile, given as the upper bound of its histogram bucket."""
+    return f"99 % within {bound_ms:,.0f} ms" if bound_ms else f"over 1 % above {LATENCY_BOUNDS_MS[-1]:,.0f} ms"
+
+
+def in_time(line: LatencyLine) -> str:
+    """Return a sentence that states how many responses met the latency limit."""
+    return f"{against(line.ratio, line.objective)} of the responses came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
+
+
+def milliseconds(value: float | None) -> str:
+    """Format a latency as the console does."""
+    return "–" if value is None else formatting.latency(value)
+
+
+def unobserved(line: LocationLine) -> str:
+    """Format the time that a location did not observe."""
+    if not line.n:
+        return "all the time"
+    return duration(line.unobserved_minutes * 60) if line.unobserved_minutes else "–"
+
+
+def other_locations(lines: Sequence[LocationLine], objective: float) -> str:
+    """Summarise locations that are not listed, such as ``25 more locations: 99.99 % or better; 2 without data``."""
+    ratios = [line.ratio for line in lines if line.ratio is not None]
+    facts = [against(min(ratios), objective) + " or better" * (min(ratios) < 1)] if ratios else []
+    facts += [f"{count:,} without data"] if (count := len(lines) - len(ratios)) else []
+    facts += (
+        [f"{count:,} with gaps"] if (count := sum(bool(line.n and line.unobserved_minutes) for line in lines)) else []
+    )
+    return f"{counted(len(lines), 'more location')}: {', '.join(facts)}"
+
+
+def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
+    """Describe a service from its worst locations in one line, for the mail."""
+    phrases = [
+        f"{line.location}: {against(line.ratio, objective) if line.n else 'no data'}"
+        + (f", median {milliseconds(line.p50_ms)}" if line.p50_ms is not None else "")
+        + (f", {unobserved(line)} not observed" if line.n and line.unobserved_minutes else "")
+        for line in lines[:MAIL_LOCATIONS]
+    ]
+    rest = lines[MAIL_LOCATIONS:]
+    return "; ".join([*phrases, other_locations(rest, objective)] if rest else phrases)
+
+
+def impact(outage: Outage, category: str) -> str:
+    """Describe who was affected, such as ``33.3 % of requests failed, in zone az1``. Empty if it is not known.
+
+    The ratio includes retries, which no availability includes.
+    """
+    phrases = [
+        PLACES.get(key, f"{key.replace('_', ' ')} {{}}").format(value)
+        for key, value in outage.scope.items()
+        if key not in ("service", "region")
+    ]
+    if outage.failure_ratio:
+        what = "responses were slow" if category == "latency" else "requests failed"
+        phrases.insert(0, f"{formatting.percent(outage.failure_ratio)} of {what}")
+    text = ", ".join(phrases)
+    return text[:1].upper() + text[1:]
+
+
+def budget_cost(outage: Outage) -> str:
+    """Format the part of the 30-day error budget that an outage used."""
+    return "–" if outage.budget_burned is None else formatting.budget_percent(outage.budget_burned)
+
+
+def time_to_page(outage: Outage) -> str:
+    """Format the time from the first failure to the page."""
+    if outage.paged_at is None:
+        return "no page"
+    return "already paged" if outage.paged_at < outage.began_at else duration(outage.paged_at - outage.began_at)
+
+
+def outcome(kind: str, lines: Sequence[TotalLine], title_of: Callable[[str], str]) -> str:
+    """Summarise the verdicts of ``lines``, which are sorted worst first.
+
+    Examples: ``shop 99.94 %, promised 99.9 %: met`` and ``3 services: 1 missed (shop), 2 met``.
+    """
+    first, verdicts = lines[0], Counter(line.verdict for line in lines)
+    if len(lines) == 1:
+        figure = f" {against(first.ratio, first.objective)}" if first.n else ""
+        return f"{title_of(first.scope)}{figure}, promised {percent(first.objective)}: {VERDICTS[first.verdict]}"
+    labels = VERDICTS | {"not_enough_evidence": "without enough evidence"}
+    if verdicts["breach"] <= 3:
+        labels["breach"] += f" ({', '.join(title_of(line.scope) for line in lines[: verdicts['breach']])})"
+    return f"{counted(len(lines), kind)}: " + ", ".join(
+        f"{count:,} {labels[verdict]}" for verdict, count in verdicts.items()
+    )

@@ -1,0 +1,106 @@
+"""The report's share of responses within a latency limit, from a real ledger."""
+
+import csv
+import json
+import re
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import pytest
+
+from cfa.reports.generating.files import render, write_report
+from cfa.reports.model.report import Report
+from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading
+from tests.cfa.reports.service_reports import WEEK, headline, report_of
+from tests.collector.ledger.sealing_world import World
+from tests.collector.samples import make_series
+
+SLOW = {"slow": {"shop": {"limit_ms": 500, "objective": 0.99}}}
+
+
+@pytest.fixture
+async def world(tmp_path: Path) -> AsyncIterator[World]:
+    """A collector's ledger."""
+    found = World(tmp_path / "collector")
+    yield found
+    await found.close()
+
+
+def answers(fast: int, slow: int, *, failed: int = 0, **changes: object) -> Reading:
+    """Some came within 500 ms, some within 1000 ms, and some were no good answers."""
+    series = make_series(**{"operation": OperationClass.CHECK, "table": "shop", "endpoint": "shop-health", **changes})
+    latency = (0,) * 8 + (fast, slow, 0, 0, 0)
+    counts = {Outcome.SUCCESS: fast + slow, Outcome.SERVER_FAULT: failed}
+    return Reading(series=series, at=WEEK.start + 600, counts=counts, latency=latency)
+
+
+def told(report: Report) -> dict[tuple[str, str], tuple[int, int, str]]:
+    return {(one.scope, one.source): (one.n, one.slow, one.verdict) for one in report.latency}
+
+
+async def test_slow_answers_are_held_against_their_own_objective(world: World) -> None:
+    """A slow answer is no failure, and a failure is not slow; availability is as it would be without a limit."""
+    await world.hear([answers(900, 100, failed=1000)])
+    report = await report_of(world, objectives=SLOW)
+    assert told(report) == {("shop", "canary"): (1000, 100, "breach")}
+    assert report.latency[0].ratio == 0.9
+    assert (headline(report).ratio, headline(report).n) == (0.5, 2000)
+    assert report.figures == (await report_of(world)).figures
+
+
+async def test_whoever_measured_it_stands_apart(world: World) -> None:
+    """A service has all that is counted under its name; what was asked because another host failed is no sample."""
+    customer = {
+        "vantage": Vantage.CUSTOMER,
+        "table": "shop/orders",
+        "operation": OperationClass.WRITE,
+        "endpoint": None,
+    }
+    await world.hear(
+        [
+            answers(500, 0),
+            answers(0, 7, level=Level.CONFIRM),
+            answers(30, 20, **customer),
+            answers(0, 50, **customer, level=Level.CALL),
+            answers(9, 0, vantage=Vantage.SERVER, router="r1"),
+            answers(0, 9, table="home"),
+        ]
+    )
+    assert told(await report_of(world, objectives=SLOW)) == {
+        ("shop", "canary"): (500, 0, "ok"),
+        ("shop", "customer"): (50, 20, "breach"),
+        ("shop", "customer_call"): (50, 50, "breach"),
+        ("shop", "server"): (9, 0, "not_enough_evidence"),
+    }
+
+
+async def test_what_nobody_measured_is_not_measured(world: World, tmp_path: Path) -> None:
+    """It is never 100 %, on the page and in the files."""
+    await world.hear([answers(0, 0, failed=9)])
+    report = await report_of(world, objectives=SLOW)
+    assert told(report) == {("shop", "canary"): (0, 0, "unobserved")}
+    row = re.search(r"<tr><td><strong>shop</strong>.*not measured.*", render(report))
+    assert row is not None
+    assert "100 %" not in row[0]
+    write_report(report, ("csv", "json"), tmp_path)
+    with (tmp_path / "fivenines-2025-W48-latency.csv").open(encoding="utf-8-sig") as file:
+        (line,) = csv.DictReader(file)
+    assert (line["scope"], line["ratio"], line["verdict"]) == ("shop", "", "unobserved")
+    (same,) = json.loads((tmp_path / "fivenines-2025-W48.json").read_text())["latency"]
+    assert (same["limit_ms"], same["ratio"]) == (500, None)
+
+
+async def test_the_page_names_share_and_promise(world: World) -> None:
+    """And says nothing of speed where no limit was set."""
+    await world.hear([answers(985, 15)])
+    page = render(await report_of(world, objectives=SLOW))
+    assert ">98.50 %</td><td>99 % within 500 ms</td>" in page
+    assert "<h3>Latency</h3>" not in render(await report_of(world))
+
+
+async def test_a_limit_between_the_standard_bounds_takes_the_place_of_the_next(world: World) -> None:
+    await world.hear([answers(900, 100)])
+    report = await report_of(world, objectives={"slow": {"shop": {"limit_ms": 300}}})
+    assert told(report) == {("shop", "canary"): (1000, 100, "breach")}
+    assert report.latency[0].limit_ms == 300

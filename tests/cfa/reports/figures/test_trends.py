@@ -1,0 +1,190 @@
+"""Trends and the report's outages: counts against a plain recount, and incidents from the real evaluator."""
+
+import datetime as dt
+from collections import Counter
+from zoneinfo import ZoneInfo
+
+import numpy as np
+import pytest
+
+from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.reports.figures.budget_forecast import forecast_budget
+from cfa.reports.figures.trend_counts import TrendCounts
+from cfa.reports.figures.trend_outages import OutageTrends
+from cfa.reports.figures.trends import build_trends
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import Period
+from cfa.reports.rendering import trend_wording
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.statistics.spans import Stretch
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.totals import sum_rows
+from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.world import START
+from tests.collector.samples import make_series
+
+DAY, ZONE = 86_400, "Europe/Berlin"
+LAST_WEEK = Period.parse("2026-W46", ZONE)
+
+
+def row(service, start, good, bad):
+    series = make_series(operation=OperationClass.CHECK, table=service, endpoint=service)
+    return IntervalRow(series=series, start=start, version=1, counts={Outcome.SUCCESS: good, Outcome.TIMEOUT: bad})
+
+
+def trends_of(failures):
+    """The trends of a service with one interval an hour for eight weeks, in which the clocks go back."""
+    counts = TrendCounts(LAST_WEEK.end, 12, ZONE)
+    starts = range(LAST_WEEK.weeks(8)[0].start, LAST_WEEK.end, 3600)
+    rows = [row("shop", start, 100, failures(LAST_WEEK.local(start))) for start in starts]
+    for chunk in (rows[:500], rows[500:]):
+        counts.add(sum_rows("tables", chunk))
+    return build_trends(counts, None, Inventory(), lambda *_: 0.999), rows
+
+
+def test_weeks_and_hours_follow_the_local_clock() -> None:
+    outage = dt.datetime(2026, 10, 6, 14, tzinfo=ZoneInfo(ZONE))
+    trends, rows = trends_of(lambda at: 90 if at == outage else 2 * (at.weekday() == 6 and at.hour == 3))
+    (shop,) = trends.services
+    good = Counter(f"{LAST_WEEK.local(one.start):%G-W%V}" for one in rows)
+    assert {week.week: week.good for week in shop.weeks} == {name: 100 * hours for name, hours in good.items()}
+    assert good["2026-W43"] == 169
+    assert [(one.weekday, one.hour, one.bad, one.weeks, one.recurring) for one in shop.hours] == [
+        ("Tue", 14, 90, 1, False),
+        ("Sun", 3, 16, 8, True),
+    ]
+    assert "Sun 03:00–04:00" in trend_wording.recurring_hours(shop)
+    assert (shop.blips, shop.response, shop.weeks[0].pages) == (None, None, None), "unknown is not zero"
+
+
+def test_a_nightly_failure_is_a_pattern_and_a_constant_one_is_not() -> None:
+    (nightly,), (constant,) = (trends_of(rule)[0].services for rule in (lambda at: int(at.hour == 4), lambda _: 1))
+    assert "every day 04:00–05:00" in trend_wording.recurring_hours(nightly)
+    assert trend_wording.recurring_hours(constant) == ""
+
+
+def forecast(bad, probes_per_second=1.0, days=30):
+    """At 99.9 % and a probe a second, the budget is 2,592 failures."""
+    failures = np.array([0] * (30 - len(bad)) + bad)
+    return forecast_budget(
+        np.array([np.where(np.arange(30) >= 30 - days, DAY - failures, 0), failures]), 0.999, probes_per_second, 0.0
+    )
+
+
+@pytest.mark.parametrize("probes_per_second", [1.0, 0.0])
+def test_the_budget_runs_out_at_the_recent_rate(probes_per_second) -> None:
+    outlook = forecast([200] * 7, probes_per_second)
+    assert (outlook.state, outlook.left) == ("runs_out", pytest.approx(1 - 1400 / 2592))
+    assert outlook.runs_out_at == pytest.approx((2592 - 1400) / 200 * DAY)
+
+
+def test_old_failures_leave_the_budget_window() -> None:
+    assert forecast([2000] + [0] * 22 + [70] * 7).state == "lasts"
+    spent = forecast([3000] + [0] * 9)
+    assert (spent.state, spent.recovers_at) == ("spent", 21 * DAY)
+
+
+def test_a_few_hours_give_no_forecast() -> None:
+    assert (forecast([50], days=1).state, forecast([], days=0).left) == ("unknown", None)
+
+
+def timed_trends(until, now, outages):
+    """The shop and a removed service, watched for 40 days. Half of their probes failed, at one location."""
+    counts, watched = TrendCounts(until, 2, ZONE), [(now - 40 * DAY, now)]
+    counts.add(sum_rows("tables", [row(name, until - 300, 50, 50) for name in ("gone", "shop")]))
+    record = UptimeRecord(watched=WatchedTime(watched, {"gone": watched, "shop": watched})).with_outages(
+        RecordedOutage(id=str(at), service=name, started_at=at, stretches=(Stretch(at, at + down),), is_blip=down < 20)
+        for name, at, down in outages
+    )
+    inventory = Story({"shop": {}}).config.cfa.inventory
+    return build_trends(counts, [], inventory, lambda *_: 0.999, book=UptimeBook(inventory, record, now))
+
+
+def test_people_see_time_and_programs_keep_the_probes() -> None:
+    start, end = LAST_WEEK.start, LAST_WEEK.end
+    outages = [("shop", start, 1390), ("shop", start + DAY, 10), ("shop", end, 50), ("gone", start, DAY)]
+    trends = timed_trends(end, end + 60, outages)
+    shop, gone = trends.services
+    assert (gone.removed, list(trend_wording.warnings(gone, trends))) == (True, [])
+    assert (shop.ratio, shop.weeks[-1].uptime_verdict) == (0.5, "missed")
+    assert trend_wording.headline(shop) == "99.76 % uptime, down 23 min 20 s"
+    assert shop.downtime_budget.runs_out_at - end == pytest.approx((2592 - 1400) / 200 * DAY)
+    assert trend_wording.forecast(shop, trends).startswith("19 min 52 s left of the 43 min 12 s allowed")
+    assert (shop.downtime_blips.count, shop.downtime_blips.budget_burned) == (1, pytest.approx(10 / 2592))
+
+
+@pytest.mark.parametrize("ahead", [0, 300], ids=["report", "command"])
+def test_the_current_week_runs_up_to_now_and_has_its_whole_allowance(ahead) -> None:
+    at = LAST_WEEK.start + 3600
+    week = timed_trends(at + ahead, at + 90, [("shop", at, 90)]).services[0].weeks[-1]
+    assert (week.downtime_seconds, week.downtime_allowed_seconds, week.has_missed(0.999)) == (90, 604.8, False)
+
+
+def incidents_of(story):
+    """The latest state of each incident, as the engine stores it."""
+    return [ReportedIncident.of(one, story.config.cfa.inventory) for one in story.evaluator.incidents()]
+
+
+def month(page_after):
+    """Outages of 8 s, 25 s, twice 20 s within 80 s, and 200 s, of which the last is acknowledged."""
+    story, incidents = Story({"shop": {"page_after": page_after}}), {}
+    for lengths in ([8], [25], [20, 20], [200]):
+        for seconds in lengths:
+            story.run(5)
+            story.run(seconds, down("shop"))
+            if seconds == 200:
+                story.act("acknowledge", story.sent[-1].incident.id)
+            story.run(34, step=2)
+        story.run(2600, step=4)
+        incidents |= {one.id: one for one in incidents_of(story)}
+    return story, OutageTrends(incidents.values(), START, START + story.second)
+
+
+@pytest.mark.slow
+def test_the_suggested_page_after_really_spares_the_useless_pages() -> None:
+    story, outages = month("10s")
+    advice = outages.advise(story.config.cfa.inventory.services["shop"])
+    assert story.kinds().count("trigger") == advice.pages == 3
+    assert (advice.useless_pages, advice.suggested_seconds, advice.delay_seconds) == (2, 90, 80)
+    blips, times = outages.blip_cost("shop"), outages.response_times("shop")
+    assert (blips.count, round(blips.seconds)) == (1, 8)
+    assert blips.budget_burned == pytest.approx(8 / story.config.cfa.inventory.services["shop"].budget_failures)
+    assert (times.acknowledge.count, times.acknowledge.max_seconds) == (1, pytest.approx(190, abs=2))
+    assert (round(times.recover.median_seconds), round(times.recover.max_seconds)) == (25, 200)
+    again, _ = month("90s")
+    (paged_at,) = (second for kind, second in again.messages() if kind == "trigger")
+    assert paged_at - max(second for kind, second in story.messages() if kind == "trigger") == 80
+    assert outages.advise(again.config.cfa.inventory.services["shop"]).suggested_seconds is None
+
+
+def test_a_page_that_was_muted_or_resolved_by_hand_is_not_useless() -> None:
+    story = Story({"muted": {"page_after": "3s"}, "closed": {"page_after": "3s"}})
+    story.maintain("muted", 600)
+    story.run(20, down("muted", "closed"))
+    story.act("resolve", story.sent[-1].incident.id)
+    story.run(30)
+    outages = OutageTrends(incidents_of(story), START, START + 60)
+    advice = {name: outages.advise(one) for name, one in story.config.cfa.inventory.services.items()}
+    assert {name: (one.pages, one.useless_pages) for name, one in advice.items()} == {"muted": (0, 0), "closed": (1, 0)}
+
+
+TITLE = "=1+1 <b>Läden</b>"
+
+
+@pytest.fixture(scope="module")
+def grouped():
+    """The database is down for 200 s, and the shop with it for the first 30 s."""
+    story = Story({"db": {"page_after": "3s"}, "shop": {"page_after": "3s", "title": TITLE}}, time_zone=ZONE)
+    story.run(5)
+    story.run(30, down("db", "shop"))
+    story.run(170, down("db"))
+    story.run(30)
+    return story
+
+
+def test_a_short_outage_in_a_page_that_was_needed_is_not_useless(grouped) -> None:
+    outages = OutageTrends(incidents_of(grouped), START, START + 300)
+    advice = outages.advise(grouped.config.cfa.inventory.services["shop"])
+    assert (advice.pages, advice.useless_pages, outages.response_times(None).pages) == (1, 0, 1)
