@@ -15,9 +15,9 @@ from benchmarks.figures import Result
 from benchmarks.noise_peers import GATUS, PEERS
 from benchmarks.noise_worlds import History, Score, generate_world, parse_worlds, score
 from fivenines.config import ConfigError
-from tests.check_simulation.faults import Message
-from tests.check_simulation.scenario import Scenario
-from tests.check_simulation.world import simulate
+from tests.simulated_monitor.faults import Message
+from tests.simulated_monitor.scenario import Scenario
+from tests.simulated_monitor.world import simulate
 
 SEEDS = (0, 1)
 VARIANTS: tuple[dict[str, str], ...] = ({}, {"page_after": "45s"}, {"page_after": "2m"})

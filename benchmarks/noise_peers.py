@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from benchmarks.noise_worlds import History
-from tests.check_simulation.faults import RESPONSE_SECONDS, Message, MessageKind, Network
+from tests.simulated_monitor.faults import RESPONSE_SECONDS, Message, MessageKind, Network
 
 BURN_RULES = ((14.4, 3_600, 300), (6.0, 21_600, 1_800))
 """The SRE workbook's paging rules: burn rate, long window and short window in seconds."""

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from tests.check_simulation.faults import Fault, FaultKind, Message
+from tests.simulated_monitor.faults import Fault, FaultKind, Message
 
 WEEK_SECONDS = 604_800
 REAL_OUTAGE_SECONDS = 300

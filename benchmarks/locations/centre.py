@@ -17,8 +17,8 @@ from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS
 from benchmarks.target_files import free_port
 from fivenines.commands.setup import locations
 from fivenines_core.model.join_token import JoinToken
-from tests.check_simulation.scenario import service_name
 from tests.processes import running
+from tests.simulated_monitor.scenario import service_name
 
 START_SECONDS = 120.0
 SEAL_AFTER_SECONDS = 10

@@ -17,10 +17,10 @@ from canary.schedule.plan import Host, hosts
 from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Level, Outcome
-from tests.check_simulation.canary import Canary
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.faults import Fault, Network, Response
-from tests.check_simulation.scenario import Scenario
+from tests.simulated_monitor.canary import Canary
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.faults import Fault, Network, Response
+from tests.simulated_monitor.scenario import Scenario
 
 LOCATIONS, CHECKS, EVERY_SECONDS = 30, 1000, 30
 SCENARIO = Scenario(services=({"every": f"{EVERY_SECONDS}s"},) * CHECKS, seconds=0, locations=LOCATIONS)

@@ -23,9 +23,9 @@ from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.codec import decode_intervals
 from fivenines_core.wire.observation import Level, Outcome
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.scenario import EPOCH, service_name
 from tests.processes import cpu_seconds, memory_bytes
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.scenario import EPOCH, service_name
 
 PREPARE_SECONDS = 45.0
 """The time allowed for simulating the five minutes in which the centre is away."""

@@ -27,8 +27,8 @@ from collector.ledger.ledger import Ledger
 from fivenines.embedded.runtime import tune_gc
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.codec import decode_feed
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.scenario import EPOCH
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.scenario import EPOCH
 
 ZERO = AWAY_SECONDS + 1
 BACKLOG_BATCH_SECONDS = 0.5

@@ -17,8 +17,8 @@ from fivenines_core.model.release import __version__
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate
 from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import decode_confirmation_requests
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.scenario import EPOCH
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.scenario import EPOCH
 
 WAIT_SECONDS = 20
 TICK_SECONDS = 0.01

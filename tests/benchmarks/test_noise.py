@@ -8,7 +8,7 @@ import pytest
 from benchmarks.noise import SEEDS, main, replay
 from benchmarks.noise_peers import GATUS
 from benchmarks.noise_worlds import WEEK_SECONDS, History, generate_world, score
-from tests.check_simulation.faults import Fault, Message, Network
+from tests.simulated_monitor.faults import Fault, Message, Network
 
 
 def test_it_prints_each_message_as_json_and_the_peers_beside_it(

@@ -42,7 +42,7 @@ async def test_one_page_one_resolve(tmp_path: Path) -> None:
 
 async def test_a_page_in_a_checkpoint_of_version_2_is_not_sent_again(tmp_path: Path) -> None:
     """Release 7a433890 wrote the checkpoint and the database after 15 entries of the story, with the page open."""
-    shutil.unpack_archive(Path(__file__).parents[2] / "scripts/snapshots/counters.2.zip", tmp_path)
+    shutil.unpack_archive(Path(__file__).parents[2] / "recordings/engine_snapshots/counters.2.zip", tmp_path)
     entries, feeding = story()
     found = outcome(tmp_path, await live(tmp_path, Collector(entries[14:], feeding)))
     assert [(event, n) for _, event, n, place in found["told"] if place == "webhook"] == [

@@ -2,4 +2,4 @@
 
 from pathlib import Path
 
-SNAPSHOTS = Path(__file__).parents[2] / "scripts" / "snapshots"
+SNAPSHOTS = Path(__file__).parents[2] / "recordings" / "engine_snapshots"

@@ -1,6 +1,6 @@
 """The evaluator resumes from snapshots written by older releases.
 
-``tests/scripts/snapshots/NAME.VERSION``: the judgement of a story at one moment, with open incidents. What the old release said of the rest
+``tests/recordings/engine_snapshots/NAME.VERSION``: the judgement of a story at one moment, with open incidents. What the old release said of the rest
 of the story stands here.
 """
 

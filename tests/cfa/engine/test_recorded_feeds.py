@@ -15,7 +15,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.codec import decode_feed
 
-FEEDS = sorted((Path(__file__).parents[2] / "scripts" / "feeds").glob("*.json.gz"))
+FEEDS = sorted((Path(__file__).parents[2] / "recordings" / "collector_feeds").glob("*.json.gz"))
 LINE = "----"
 
 

@@ -19,7 +19,7 @@ from cfa.incidents.silence import Mute
 from tests.cfa.on_call import OnCall
 from tests.cfa.world import FAULTS, START, World
 
-SCRIPTS = sorted((Path(__file__).parents[2] / "scripts" / "cfa").glob("*.txt"))
+SCRIPTS = sorted((Path(__file__).parents[2] / "recordings" / "alarm_timelines").glob("*.txt"))
 LINE = "----"
 
 

@@ -1,4 +1,4 @@
-"""The scripts in tests/scripts/replication, with the expected trace of each command.
+"""The scripts in tests/recordings/replication_traces, with the expected trace of each command.
 
 Regenerate after an intended change, and review the diff: ``REPLICATION_REWRITE=1 .venv/bin/python -m pytest tests/cluster/replication/test_scripts.py``.
 Commands: ``start|crash|checkpoint NODE…``, ``run SECONDS``, ``write NODE [COUNT]``, ``read NODE``, ``cut|mend FROM TO``, ``hand-over LEADER SUCCESSOR``, ``heal`` (from now on), ``wipe NODE``,
@@ -16,7 +16,7 @@ from cluster.replication.membership import Member
 from tests.cluster.replication.replication_healing import Healer
 from tests.cluster.replication.replication_world import World
 
-SCRIPTS = sorted((Path(__file__).parents[2] / "scripts" / "replication").glob("*.txt"))
+SCRIPTS = sorted((Path(__file__).parents[2] / "recordings" / "replication_traces").glob("*.txt"))
 QUIET = (m.Heartbeat, m.HeartbeatReply, m.Committed, m.Accept, m.AcceptReply)
 
 

@@ -12,9 +12,9 @@ import pytest
 from fivenines_core.model.inventory import MonitoredCheck
 from fivenines_core.model.page_after import possible_waits
 from fivenines_core.wire.incident import LEARNED_LATE
-from tests.check_simulation.faults import Fault, Message
-from tests.check_simulation.scenario import Restart, Scenario, Silence, service_name
-from tests.check_simulation.world import Run, simulate
+from tests.simulated_monitor.faults import Fault, Message
+from tests.simulated_monitor.scenario import Restart, Scenario, Silence, service_name
+from tests.simulated_monitor.world import Run, simulate
 
 INTERVALS = ((1, 2, 5), (2, 10, 30), (30, 60, 120), (300, 900, 3600))
 """The intervals of one world are alike, so that a world of several hours has no check that runs every second."""

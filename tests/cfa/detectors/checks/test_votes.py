@@ -174,7 +174,7 @@ def test_the_checks_of_an_untrusted_host_page_and_count():
 def test_each_kind_of_alert_goes_on_from_a_snapshot_of_version_12():
     """Release 7a433890 wrote it at 600 s: shop is down, blog fails now and then, and az1 cannot reach wiki."""
     story = Story({"blog": {}, "shop": {}, "wiki": {}}, locations=("az1", "az2", "az3"))
-    snapshot = (Path(__file__).parents[3] / "scripts/snapshots/three_kinds.12").read_bytes()
+    snapshot = (Path(__file__).parents[3] / "recordings/engine_snapshots/three_kinds.12").read_bytes()
     story.evaluator = Evaluator.restore(story.config.cfa, zlib.decompress(snapshot))
     story.upgrade(600, [])
     before = {each.id: each.reason for each in story.evaluator.incidents() if each.state == "open"}

@@ -7,7 +7,7 @@ from dataclasses import astuple, dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.compatibility.corpus import Call
+from tests.dynamodb_compatibility.corpus import Call
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "dynamodb" / "store-differences.md"
 UNORDERED = {"SS", "NS", "BS", "Tags", "AttributeDefinitions", "ConsumedCapacity"}

@@ -10,7 +10,7 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from tests.compatibility.corpus import Call
+from tests.dynamodb_compatibility.corpus import Call
 
 PATIENCE_SECONDS = 60
 MAX_PAGES = 50

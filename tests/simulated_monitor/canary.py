@@ -22,9 +22,9 @@ from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Level, Observation, Outcome, Phase, Vantage
 from fivenines_core.wire.series import Health, Reading, Series, Unobserved
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.faults import FaultKind, Network
-from tests.check_simulation.scenario import EPOCH, service_name, service_number
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.faults import FaultKind, Network
+from tests.simulated_monitor.scenario import EPOCH, service_name, service_number
 
 FAILURES = {"error": ("unexpected_status", Phase.HTTP, 502), "hang": ("connect_timeout", Phase.TCP, None)}
 TIMER_SECONDS = 0.001

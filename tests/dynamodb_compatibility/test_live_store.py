@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.compatibility import corpus
-from tests.compatibility.differences import PAGE, between, explanations, outdated, unexplained
 from tests.dashboards.peers import missing
+from tests.dynamodb_compatibility import corpus
+from tests.dynamodb_compatibility.differences import PAGE, between, explanations, outdated, unexplained
 
 # A file of end_to_end proofs runs in one process, so these share one cluster.
 pytestmark = [pytest.mark.slow, pytest.mark.end_to_end]

@@ -6,11 +6,11 @@ from operator import attrgetter
 
 from canary.schedule.plan import hosts
 from cfa.engine.evaluator import Evaluator
-from tests.check_simulation.canary import Canary, Probe
-from tests.check_simulation.center import TICK_SECONDS, CheckEvaluator, Collector, Engine
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.faults import Message, Network
-from tests.check_simulation.scenario import Scenario, service_name
+from tests.simulated_monitor.canary import Canary, Probe
+from tests.simulated_monitor.center import TICK_SECONDS, CheckEvaluator, Collector, Engine
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.faults import Message, Network
+from tests.simulated_monitor.scenario import Scenario, service_name
 
 SETTLE_SECONDS = 15.0
 """How long a service is still simulated after its last probe of a fault can have ended."""

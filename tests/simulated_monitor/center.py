@@ -15,9 +15,9 @@ from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
-from tests.check_simulation.clock import VirtualClock
-from tests.check_simulation.faults import Message, MessageKind
-from tests.check_simulation.scenario import EPOCH, Silence, service_name, service_number
+from tests.simulated_monitor.clock import VirtualClock
+from tests.simulated_monitor.faults import Message, MessageKind
+from tests.simulated_monitor.scenario import EPOCH, Silence, service_name, service_number
 
 KINDS: dict[str, MessageKind] = {"trigger": "page", "update": "update", "resolve": "resolved", "ticket": "ticket"}
 TICK_SECONDS = 1.0

@@ -18,8 +18,8 @@ from fivenines.config import Config
 from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo.wiring import store_config
 from tests.cluster.small_region import STEADY
-from tests.compatibility.client import PATIENCE_SECONDS, Client
 from tests.dashboards.peers import missing, program
+from tests.dynamodb_compatibility.client import PATIENCE_SECONDS, Client
 from tests.ports import free_port
 from tests.processes import running
 from tests.s3_server import s3_server
@@ -77,7 +77,7 @@ def store(environment):
 def node():
     """Node.js, with the packages of package-lock.json."""
     if not NODE_MODULES.exists():
-        missing("dynalite and Dynamoose are not installed: npm ci --prefix tests/compatibility")
+        missing("dynalite and Dynamoose are not installed: npm ci --prefix tests/dynamodb_compatibility")
     return program("node")
 
 

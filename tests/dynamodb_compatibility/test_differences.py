@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 
-from tests.compatibility import corpus
-from tests.compatibility.differences import PAGE, between, explanations, outdated, unexplained
+from tests.dynamodb_compatibility import corpus
+from tests.dynamodb_compatibility.differences import PAGE, between, explanations, outdated, unexplained
 
 ENTRIES = explanations("## Differences from moto\n| `Query *` | `Count` | `1` | `2` | A reason. |\n")
 

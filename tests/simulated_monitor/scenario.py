@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from fivenines.config import Config, parse
-from tests.check_simulation.faults import Fault
+from tests.simulated_monitor.faults import Fault
 
 EPOCH = 1_764_000_000.0
 """The UTC time at which every world starts."""
