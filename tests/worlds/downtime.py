@@ -62,9 +62,9 @@ def _certain(truth: Truth, service: Service) -> list[Span]:
     known_until = min((act.at for act in truth.acts(ENGINE_ABSENCES, end - SLACK)), default=end) - SLACK
     outages = [(each.at, each.end) for each in truth.outages(service)]
     watched = _without(outages, [*_without(ALWAYS, _running(truth)), *_lost(truth), (known_until, inf)])
-    # Watched time ends with the last report before a step forward, which is rounded to a second.
+    # Watched time ends with the last report before a step forward: up to two seconds earlier, and rounded.
     # The step looks like a time in which fivenines was off, so watching begins again with the next probe.
-    unreported = [(step.at - 1.5, step.at + service.every) for step in truth.world.happenings(("clock_ahead",), "")]
+    unreported = [(step.at - 2.5, step.at + service.every) for step in truth.world.happenings(("clock_ahead",), "")]
     return _without([(start + margin, end - margin) for start, end in watched if end - start > 2 * margin], unreported)
 
 

@@ -29,6 +29,7 @@ class Trial(NamedTuple):
 PROMISES, TWINS = Trial(generate, judge), Trial(reloaded_world, differences, " --twins")
 HEALTHY_TWINS = Trial(flapping_world, changed_downtime, " --healthy-twins")
 TEAMS = Trial(world_of_teams, judge, " --teams")
+TRIALS = {"promises": PROMISES, "twins": TWINS, "healthy-twins": HEALTHY_TWINS, "teams": TEAMS}
 
 
 def search(

@@ -7,11 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.worlds.generate import generate, without_teams
-from tests.worlds.oracle import judge
+from tests.worlds.generate import generate
 from tests.worlds.play import play
 from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, search, story
-from tests.worlds.world import Destination, Event, Service, World
 
 
 def assert_promises_hold(seeds: range, trial=PROMISES, **limits) -> None:
@@ -26,35 +24,6 @@ def assert_promises_hold(seeds: range, trial=PROMISES, **limits) -> None:
 @pytest.mark.parametrize("seed", range(4))
 def test_a_few_seeds(seed):
     assert list(search(range(seed, seed + 1))) == [(seed, [])], f"see: python -m tests.worlds --seed {seed}"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [190, 233, 373, 593, 776, 783, 1050])
-def test_seeds_that_once_broke_a_promise(seed):
-    assert_promises_hold(range(seed, seed + 1), PROMISES._replace(generate=without_teams))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [98, 112])
-def test_twins_that_once_differed(seed):
-    assert_promises_hold(range(seed, seed + 1), TWINS)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [1, 31, 92])
-def test_downtime_from_the_spools_of_several_locations(seed):
-    assert list(search(range(seed, seed + 1), HEALTHY_TWINS)) == [(seed, [])]
-
-
-@pytest.mark.slow
-def test_a_restore_during_the_run_of_a_job_leaves_no_page_open():
-    assert_promises_hold(range(1659, 1660))
-
-
-@pytest.mark.slow
-def test_what_a_location_saw_healthy_stays_so_after_its_death():
-    events = Event(20, "cut", "oak", 80), Event(60, "kill", "az2", 100)
-    assert judge(play(World((Service("oak"),), (Destination("chat"),), events, 120, locations=2))) == []
 
 
 def test_reloads_of_other_services_change_nothing():

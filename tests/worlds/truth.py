@@ -147,7 +147,7 @@ class Truth:
         They promise that for each outage that follows a good response, unless too few of them are left.
         """
         limit = service.retry_limit
-        hits = [hit for hit in self.hits(service) if outage.at <= hit.at < outage.end]
+        hits = [hit for hit in self.hits(service) if outage.at <= hit.at < outage.end and hit.answer != "ok"]
         seen = next((hit for hit in hits if not self.is_lost(hit)), None)
         if service.is_job or not seen or self.world.happenings(("cut",), service.name):
             return inf
@@ -168,10 +168,11 @@ class Truth:
     def _begins_afresh(self, service: Service, outage: Event, seen: Hit) -> bool:
         """Return whether each location has seen the end of the previous outage, and has requests left for this one.
 
-        It takes three to page, and a location must have one more to answer another's call. A failure soon after a good
-        response may be that of a retry, which a check with limited retries has then spent.
+        It takes three to page. A location must have two more to answer another's call, because one is kept for its
+        planned probe. A failure soon after a good response may be that of a retry, which a check with limited retries
+        has then spent.
         """
-        needed = 3 + (self.world.locations > 1)
+        needed = 3 if self.world.locations == 1 else 5
         for location in {hit.location for hit in self.hits(service)}:
             earlier = [hit for hit in self.hits(service) if hit.location == location and hit.at < outage.at]
             if not earlier or earlier[-1].answer != "ok" or self.is_lost(earlier[-1]):
