@@ -73,7 +73,7 @@ def test_what_was_synced_survives(machine):
     """An appended file is there after a crash, with its name, once it was synced."""
     machine.disk.append("wal/1.wal", b"one")
     machine.disk.append("wal/1.wal", b"two")
-    assert machine.disk.sync("wal/1.wal") >= 0.0
+    machine.disk.sync("wal/1.wal")
     disk = machine.crash()
     assert disk.names("wal") == ["wal/1.wal"]
     assert disk.read("wal/1.wal") == b"onetwo"

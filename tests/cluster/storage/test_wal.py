@@ -2,6 +2,8 @@
 
 import asyncio
 import errno
+import os
+import time
 
 import pytest
 from hypothesis import given
@@ -122,11 +124,19 @@ def test_changes_of_earlier_versions_can_be_read():
 # --- WAL ----------------------------------------------------------------------------------------------------------------
 
 
+def test_an_append_returns_the_time_that_its_fsync_took(tmp_path, monkeypatch):
+    wal, _ = opened(RealDisk(tmp_path, "n"))
+    monkeypatch.setattr(os, "fsync", lambda _descriptor: time.sleep(0.02))
+    began = time.perf_counter()
+    seconds = wal.append([record(1)])
+    assert 0.02 <= seconds <= time.perf_counter() - began
+
+
 def test_wal_keeps_what_it_made_durable(tmp_path):
     """What was appended is read again, in order."""
     wal, _ = opened(RealDisk(tmp_path, "n"))
     for lsn in range(1, 4):
-        assert wal.append([record(lsn)]) >= 0.0
+        wal.append([record(lsn)])
     recovery = opened(RealDisk(tmp_path, "n"))[1]
     assert list(recovery.records) == [record(1), record(2), record(3)]
     assert (recovery.lost, recovery.notes) == (frozenset(), ())

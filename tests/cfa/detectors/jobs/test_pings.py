@@ -224,6 +224,20 @@ async def test_a_confirmed_ping_survives_kill_9_and_nobody_is_paged_twice(site):
         assert await site.pages() == ["trigger", "resolve"]
 
 
+async def test_a_reminder_that_fell_due_during_a_restart_is_sent_once(site):
+    async with site.engine():
+        await site.ping("/fail")
+        await eventually(site.pages, 30)
+        site.copy_as_killed("after failure")
+    site.now += 1.5 * HOUR
+    async with site.engine("after failure") as engine:
+        for _ in range(2):
+            await engine.committer.commit_due([])  # as the outbox does, which does not run here
+            assert await site.pages() == ["trigger", "update"]
+        await site.ping()
+        assert await site.pages() == ["trigger", "update", "resolve"]
+
+
 async def test_neither_a_stop_nor_a_sleeping_machine_misses_a_beat(site):
     async with site.engine():
         await site.ping()

@@ -6,7 +6,9 @@ from typing import Any
 
 import pytest
 
+from fivenines.practice.demo.shop_config import SERVICE
 from fivenines.practice.drills import watch
+from fivenines.practice.drills.run import is_settled
 from fivenines.practice.drills.scenario import Scenario, ScenarioError, parse
 from fivenines.practice.drills.start import builtin_names, load_builtin
 from fivenines.practice.drills.verdict import DrillObservations, evaluate_drill
@@ -256,3 +258,16 @@ def test_waiting_for_calm_tells_an_open_incident_every_ten_seconds(monkeypatch: 
         loop.run_until_complete(watch.wait_until_steady(None, None, lines.append))
     loop.close()
     assert len(lines) == watch.STEADY_TIMEOUT_SECONDS / 10 + 1
+
+
+@pytest.mark.parametrize(("service", "can_stop"), [(SERVICE, True), ("blog", False)])
+def test_a_drill_waits_for_every_open_incident_but_the_shops(service: str, can_stop: bool) -> None:
+    watcher = watch.AlarmWatcher(None, since=0.0)
+    watcher.incidents = (incident(), incident(id="i-2", scope={"service": service}, state="open"))
+    assert is_settled(scenario(), watcher, in_force_at=100.0, over_at=130.0, now=150.0) == can_stop
+
+
+def test_a_second_page_fails_a_drill_even_if_it_is_the_shops() -> None:
+    shop = incident(id="i-2", scope={"service": SERVICE}, state="open", closed_at=None)
+    assert evaluate_drill(scenario(), seen(incident(), shop, pages=(page(),)), seed=0).passed
+    assert not evaluate_drill(scenario(), seen(incident(), shop, pages=(page(), page(incident="i-2"))), seed=0).passed
