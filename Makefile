@@ -6,7 +6,6 @@ PYTHON ?= $(shell for p in /usr/bin/python3 python3.13 python3.12 python3.11 pyt
 	if command -v $$p >/dev/null 2>&1 && $$p -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then echo $$p; break; fi; done)
 BIN := .venv/bin
 PYTEST := $(BIN)/python -m pytest -q
-PROOFS ?= proof
 NAME ?=
 SEEDS ?= 100
 SECONDS ?= 600
@@ -14,11 +13,11 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test test-slow wheel prove prove-simulated prove-live simulate fuzz lint lint-source bench docs pictures lock clean check-python
+.PHONY: help install up test test-slow test-peers test-stack wheel prove simulate fuzz lint lint-source bench docs pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
-	@awk 'BEGIN {FS = ":.*## "} /^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^[a-z%-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 install: .venv/run.ok  ## install fivenines into .venv, with the tested versions of its dependencies
 
@@ -29,32 +28,24 @@ up: .venv/run.ok  ## start everything on this machine; Ctrl-C stops it
 test: .venv/dev.ok  ## the fast tests, and one run from `watch` to a page; needs only Python
 	@$(PYTEST) -n 4 --dist worksteal -m "not slow and not proof" $(ARGS)
 
+SLOW ?= slow and not proof
+test-slow: test-peers test-stack  ## the other tests: long ones, real peers, the browser, the whole stack
+
+test-peers: .venv/dev.ok
+	@$(PYTEST) -n 4 --dist worksteal -m "($(SLOW)) and not whole_stack" $(ARGS)
+
 # The stack with the bundled store needs most of a core and its default ports, so its tests run alone.
-test-slow: .venv/dev.ok  ## the other tests: long ones, real peers, the browser, the whole stack
-	@$(PYTEST) -n 3 --dist worksteal -m "slow and not whole_stack and not proof" $(ARGS)
-	@$(PYTEST) -m "whole_stack and not proof" tests/end_to_end $(ARGS)
+test-stack: .venv/dev.ok
+	@$(PYTEST) -m "($(SLOW)) and whole_stack" tests/end_to_end $(ARGS)
 
 wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed dependencies, and run its main commands
 	@.ci/wheel
 
-prove: prove-simulated prove-live  ## every simulated drill, 60 seeds, 2,000 worlds, the model checker (needs spin and gcc), kill and upgrade runs
+prove: .venv/dev.ok  ## all proofs, in about an hour; skips the parts that have passed on this source, and ends with a table
+	@exec $(BIN)/python -m tests.prove
 
-# These proofs need no real clock, so they can run at low priority beside other work.
-SIMULATED := tests/cfa/engine/test_clock_and_restart_faults.py tests/cluster/replication/test_simulation.py \
-	tests/cluster/test_specification.py tests/dashboards/rules/test_rules.py \
-	tests/fivenines/practice/checkers tests/fivenines/practice/simulated_stack \
-	tests/fivenines/practice/simulated_store tests/fivenines/practice/test_regions.py \
-	tests/fivenines/simulation tests/worlds
-
-prove-simulated: SEEDS = 60
-prove-simulated: .venv/dev.ok
-	@$(PYTEST) -n 2 --dist worksteal -m "$(PROOFS)" $(SIMULATED) $(ARGS)
-	@$(BIN)/python -m fivenines.simulation --seeds $(SEEDS)
-
-prove-live: .venv/dev.ok
-	@$(PYTEST) -n 4 --dist worksteal -m "$(PROOFS) and not end_to_end" $(SIMULATED:%=--ignore %) $(ARGS)
-	@$(PYTEST) -n 2 --dist loadfile -m "$(PROOFS) and end_to_end and not whole_stack" $(ARGS)
-	@$(PYTEST) -m "$(PROOFS) and whole_stack" tests/end_to_end $(ARGS)
+prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twins, worlds, kills, deployments or stack
+	@exec $(BIN)/python -m tests.prove $*
 
 simulate: .venv/dev.ok  ## simulate the store under faults for SEEDS=100 seeds, each twice, and check every invariant
 	@exec $(BIN)/python -m fivenines.simulation --seeds $(SEEDS) $(ARGS)

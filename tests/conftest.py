@@ -9,6 +9,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from fivenines_core.io.troubles import TROUBLES
+from tests.proof_parts import PARTS, SIMULATED, names_part
 
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # as the command does
 
@@ -39,6 +40,21 @@ def pytest_collection():
 @pytest.fixture(autouse=True)
 def _no_earlier_troubles():
     TROUBLES.reset()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem(collector):
+    """Refuse a proof that no part of `make prove` would run, and mark those that need no real clock."""
+    collected = yield
+    tests = collected if isinstance(collected, list) else []  # the others are classes, and what is no test
+    for test in tests:
+        if proof := test.get_closest_marker("proof"):
+            part = proof.kwargs.get("part")
+            if part not in PARTS or not names_part(test.path, part):
+                raise collector.CollectError(f'{test.name} is in no part: give it part="NAME", one of {PARTS}')
+            if part in SIMULATED:
+                test.add_marker("simulated")
+    return collected
 
 
 def pytest_itemcollected(item):

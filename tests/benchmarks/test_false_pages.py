@@ -37,7 +37,7 @@ def test_the_simulated_counters_would_show_a_page() -> None:
     assert stack.pages == 1
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 @pytest.mark.parametrize("again", [1e-4, AGAIN])
 def test_a_tenth_of_a_year_pages_nobody(again: float) -> None:
     """10,000 series for five weeks, independent and in bursts: no ticket, and fewer crossings of lower thresholds than promised."""

@@ -54,7 +54,7 @@ def test_scoring_finds_useless_pages_missed_outages_and_wrong_all_clears() -> No
     assert (result.outages, result.missed, result.resolved_while_down, result.median_delay_seconds) == (2, 1, 1, 30)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 def test_default_settings_page_soon_and_rarely_in_vain() -> None:
     worlds = [generate_world(seed) for seed in SEEDS]
     ours = score(worlds, [replay(world, {}) for world in worlds])
@@ -64,7 +64,7 @@ def test_default_settings_page_soon_and_rarely_in_vain() -> None:
     assert ours.missed == ours.resolved_while_down == 0
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 def test_a_wait_of_two_minutes_is_as_quiet_as_gatus_and_25_seconds_sooner() -> None:
     worlds = [generate_world(seed) for seed in SEEDS]
     ours = score(worlds, [replay(world, {"page_after": "2m"}) for world in worlds])

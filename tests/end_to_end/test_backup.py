@@ -147,7 +147,10 @@ def scalar(path, query, *values):
 
 @pytest.mark.parametrize(
     ("backups", "services"),
-    [pytest.param(1, 0, marks=pytest.mark.proof(ci=True)), pytest.param(20, 100, marks=pytest.mark.proof)],
+    [
+        pytest.param(1, 0, marks=pytest.mark.proof(part="deployments", ci=True)),
+        pytest.param(20, 100, marks=pytest.mark.proof(part="deployments")),
+    ],
 )
 def test_backups_taken_in_an_acknowledged_outage_restore_with_one_more_page(up, centre, tmp_path, backups, services):
     centre.configure(services)
@@ -178,7 +181,7 @@ def test_backups_taken_in_an_acknowledged_outage_restore_with_one_more_page(up, 
     assert not [body for _, body in centre.hook.posts if "trouble" in body["incident"]["scope"]]
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 def test_a_scheduled_backup_recovers_from_a_failure_and_keeps_a_location_joined(up, centre, tmp_path):
     gateway, backups, location = f"127.0.0.1:{free_port()}", tmp_path / "backups", tmp_path / "location"
     (tmp_path / "file").touch()
@@ -210,7 +213,11 @@ def test_a_scheduled_backup_recovers_from_a_failure_and_keeps_a_location_joined(
 
 
 @pytest.mark.parametrize(
-    "kills", [pytest.param(2, marks=pytest.mark.proof(ci=True)), pytest.param(20, marks=pytest.mark.proof)]
+    "kills",
+    [
+        pytest.param(2, marks=pytest.mark.proof(part="deployments", ci=True)),
+        pytest.param(20, marks=pytest.mark.proof(part="deployments")),
+    ],
 )
 def test_kills_in_an_outage_give_one_page_and_lose_no_recorded_failure(up, centre, kills):
     """Only a failure that is on its way from the server to the canary's disk may be lost, so only the newest."""

@@ -17,7 +17,7 @@ from tests.end_to_end.conftest import FIVENINES
 from tests.ports import free_port
 from tests.site import site
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments")]
 
 PATIENCE_SECONDS = 120
 NOISY_CHECK = """

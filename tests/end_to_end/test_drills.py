@@ -99,7 +99,7 @@ def test_a_zone_without_power_pages_once_and_loses_no_acknowledged_write(stack: 
     stack.delete_table(reader, writer.table)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="stack")
 @pytest.mark.parametrize("text", [pytest.param(DNS, id="dns-empty"), pytest.param(TLS, id="tls-expired")])
 def test_an_endpoint_that_no_request_gets_through_is_named(stack: Any, text: str) -> None:
     """A client-only page that names the endpoint, while the servers see nothing wrong."""
@@ -107,7 +107,7 @@ def test_an_endpoint_that_no_request_gets_through_is_named(stack: Any, text: str
     assert verdict["passed"], (verdict["reason"], verdict["progress"])
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="stack")
 def test_what_heals_itself_wakes_nobody(stack: Any) -> None:
     """A leader's crash, throttling of a hot partition and a sick canary host page nobody; the sick host is reported as sick."""
     verdict = stack.drill("nobody", NOBODY)

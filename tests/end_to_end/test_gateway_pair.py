@@ -13,7 +13,7 @@ from tests.end_to_end.reload_support import FIVENINES, told, until
 from tests.ports import free_port
 from tests.site import site
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments")]
 COMPONENTS = ("collector", "gateway", "cfa")
 
 

@@ -290,7 +290,7 @@ def refuse_bad_tokens(deployment: Deployment) -> None:
     assert "locations add" in refusal(deployment.tokens["az1"])
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="deployments", ci=True)
 def test_three_locations_through_short_faults(deployment: Deployment) -> None:
     cut_an_uplink(deployment, until_ticket=False)
     resume_a_canary(deployment)
@@ -300,14 +300,14 @@ def test_three_locations_through_short_faults(deployment: Deployment) -> None:
     refuse_bad_tokens(deployment)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 def test_a_cut_uplink_and_a_cut_path_are_tickets(deployment: Deployment) -> None:
     cut_an_uplink(deployment, until_ticket=True)
     cut_a_path(deployment)
     assert triggers(deployment.world, "page") == []
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 @pytest.mark.parametrize("how", ["stopped", "cut_off"])
 def test_five_minutes_without_the_centre_lose_no_result(deployment: Deployment, how: str) -> None:
     """A centre that is cut off also fails its own probes, which ends as a false alarm."""

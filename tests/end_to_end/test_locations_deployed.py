@@ -16,7 +16,7 @@ from tests.end_to_end.containers import ENTRYPOINT, IMAGE, INSTALL, mount, start
 from tests.end_to_end.machines import Machine, blocks, copy_deploy, network
 from tests.end_to_end.reload_support import until
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments")]
 PAGE = "guide/locations.md"
 
 

@@ -11,7 +11,7 @@ from tests.end_to_end.containers import ENTRYPOINT, INSTALL, mount, start_contai
 from tests.end_to_end.machines import blocks, copy_deploy, network
 from tests.end_to_end.reload_support import until
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments")]
 PAGE = "guide/operating.md"
 BACKUPS = "Backups and a dead-man's switch"
 

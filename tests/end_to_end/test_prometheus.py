@@ -92,7 +92,7 @@ async def test_the_generated_files_fill_every_panel_that_applies_to_three_servic
             await until(url, empty_panels, {ACROSS_REGIONS, "service: Burn rate"}, "shop")  # both are for stores
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="stack")
 async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_path: Path) -> None:
     """Each panel, annotation and variable has data, and the boards show the fault."""
     async with generated_prometheus(stack, tmp_path) as url:

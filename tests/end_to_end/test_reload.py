@@ -50,7 +50,7 @@ def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path:
     assert CliRunner().invoke(app, ["config", "reload", "--config", str(setup.file)]).exit_code == 2
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 def test_a_separate_canary_takes_a_change_in_place(tmp_path: Path) -> None:
     with site() as shop, site() as blog:
         setup = Setup(tmp_path, services={"shop": shop.url()})
@@ -67,7 +67,7 @@ def test_a_separate_canary_takes_a_change_in_place(tmp_path: Path) -> None:
             assert setup.reload(0, services=both, canary=moved)["restarted"] == ["canary-local"]
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 def test_up_follows_the_file_and_its_mistakes_are_tickets(tmp_path: Path) -> None:
     with site() as shop, site() as blog, site() as hook:
         setup = Setup(tmp_path, services={"shop": shop.url()}, notify=[{"webhook": hook.url()}])

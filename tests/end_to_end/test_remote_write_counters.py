@@ -45,7 +45,7 @@ def scrape_config(port: int, write_url: str) -> str:
     return json.dumps({"scrape_configs": [scrapes], "remote_write": [write]})
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 async def test_the_ledger_equals_what_was_served_and_a_failing_route_pages(up: Any, tmp_path: Path) -> None:
     shop, port = Shop(), free_port()
     server, thread = prometheus_client.start_http_server(port, "127.0.0.1", shop.registry)

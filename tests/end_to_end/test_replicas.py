@@ -10,7 +10,7 @@ from tests.collector.scrape.replica_servers import START, Replica, application, 
 from tests.ports import free_port
 from tests.site import site
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof, pytest.mark.peer("haproxy")]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments"), pytest.mark.peer("haproxy")]
 
 
 async def send_requests(url):

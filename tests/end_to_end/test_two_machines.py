@@ -35,7 +35,7 @@ def start_pair(folder: Path, pair: list[Machine]) -> tuple[Machine, Machine]:
     return active, standby
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="deployments", ci=True)
 def test_when_the_active_machine_is_cut_off_the_page_comes_from_the_other(tmp_path: Path) -> None:
     with network(tmp_path, "one", "two") as (world, *pair):
         active, standby = start_pair(tmp_path, pair)
@@ -54,7 +54,7 @@ def test_when_the_active_machine_is_cut_off_the_page_comes_from_the_other(tmp_pa
         assert page["incident"]["reasons"].keys() == {"unexpected_status"}
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 def test_a_joined_canary_reports_to_the_other_machine_when_its_own_is_cut_off(tmp_path: Path) -> None:
     enable, add = blocks("guide/locations.md", "A pair of centres")
     with network(tmp_path, "one", "two", "az1") as (world, *pair, az1):

@@ -9,7 +9,7 @@ from tests.fuzz.storm import storm
 GROWTH_BYTES_MAX = 48 * 1024 * 1024
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="kills")
 async def test_hostile_input_gets_typed_refusals_that_add_up_and_leaves_the_collector_as_it_was(tmp_path: Path) -> None:
     """Every answer is a typed refusal or an acceptance, all are counted, memory is flat, and a good batch is taken at the end."""
     report = await storm(tmp_path, seconds=15, seed=20)

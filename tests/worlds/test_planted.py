@@ -19,7 +19,7 @@ def finds(seed: int, fault: Fault) -> bool:
     return any(each.rule != "no_exception" for each in violations) and not judge(play(generate(seed)))
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="sharpness")
 @pytest.mark.parametrize("name", ALL_FAULTS)
 def test_a_planted_fault_is_found(name):
     fault = ALL_FAULTS[name]

@@ -30,7 +30,7 @@ def test_reloads_of_other_services_change_nothing():
     assert_promises_hold(range(1), TWINS)
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="worlds", ci=True)
 @pytest.mark.parametrize(
     ("trial", "seconds"), [(PROMISES, 32), (TEAMS, 8), (TWINS, 10)], ids=["promises", "teams", "twins"]
 )
@@ -38,22 +38,22 @@ def test_the_seeds_of_a_minute(trial, seconds):
     assert_promises_hold(range(2000, 4000), trial, seconds=seconds)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="worlds")
 def test_two_thousand_seeds():
     assert_promises_hold(range(2000), jobs=2)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="worlds")
 def test_two_hundred_worlds_of_teams():
     assert_promises_hold(range(200), TEAMS, jobs=2)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="twins")
 def test_two_hundred_twins():
     assert_promises_hold(range(200), TWINS, jobs=2)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="twins")
 def test_a_hundred_flapping_services_with_further_healthy_checks():
     assert_promises_hold(range(100), HEALTHY_TWINS, jobs=2)
 

@@ -83,7 +83,7 @@ class Sender:
         self.good, self.bad = self.good + (0 if ill else 2 * RATE), self.bad + (2 * RATE if ill else 0)
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 def test_kill_9_of_the_judgement_forgets_nothing(tmp_path: Path) -> None:
     """A table fails for forty seconds; the judgement is killed every few seconds from before the failure to after its end."""
     feed_port, port, dice = free_port(), free_port(), random.Random(1)

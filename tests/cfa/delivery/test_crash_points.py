@@ -246,7 +246,7 @@ async def test_killed_at_some_points_nothing_is_lost_or_told_twice() -> None:
         check(mortality, world, judge, calm[2])
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 async def test_killed_at_every_point_nothing_is_lost_or_told_twice() -> None:
     """All of them."""
     calm = await disturbed(None)

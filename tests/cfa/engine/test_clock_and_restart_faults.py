@@ -74,7 +74,7 @@ def day() -> Iterator[FeedEntry]:
             )
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 def test_each_outage_of_a_day_is_one_page_and_nothing_else_is() -> None:
     """Whatever clocks, name servers and restarts do meanwhile; and people hear of each end."""
     judgement = Evaluator(CfaConfig())

@@ -152,7 +152,7 @@ def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
             )
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 def test_hours_of_calm_page_nobody() -> None:
     """Independent failures at exactly the objective's rate, for two hours: nothing at all."""
     judgement, told = fed(sparse(2, 1e-4, 3))

@@ -208,7 +208,7 @@ def heard(receiver: Receiver) -> list[str]:
     return [one["notice"] for one in receiver.got]
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 @pytest.mark.parametrize("order", ["told_then_killed", "killed_then_told", "fresh_second"])
 async def test_one_page_whoever_dies(tmp_path: Path, order: str) -> None:
     """Killed with -9 after, or before, the page was told, or with a second that began during the incident: one trigger, one resolve."""
@@ -248,7 +248,7 @@ async def test_one_page_whoever_dies(tmp_path: Path, order: str) -> None:
     assert taken_over < 10
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 async def test_killed_at_random_moments_every_page_is_told_once_under_its_id(tmp_path: Path) -> None:
     """Eight times one of the two, mostly the active one, dies at a random moment while pages flow: none is lost, all are in order.
 
@@ -289,7 +289,7 @@ async def test_killed_at_random_moments_every_page_is_told_once_under_its_id(tmp
     assert len(told) - len(wanted) <= rounds * 8
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 async def test_one_that_was_frozen_does_not_speak_when_it_wakes(tmp_path: Path) -> None:
     """Stopped for longer than its lease and continued, the old one finds that it may not, and follows."""
     async with pair(tmp_path) as (two, collector, receiver):
@@ -317,7 +317,7 @@ async def test_one_that_was_frozen_does_not_speak_when_it_wakes(tmp_path: Path) 
     assert heard(receiver) == ["i-one/trigger/1", "i-one/resolve/1"]
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -> None:
     """The active judgement dies, then a collector, then the other alarm engine: each incident has one trigger and one resolve."""
     left, right, receiver = FakeCollector(), FakeCollector(), Receiver()
@@ -360,7 +360,7 @@ async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -
     )
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 @pytest.mark.skipif(sys.platform != "linux", reason="limits the files of another process")
 async def test_the_standby_pages_when_the_active_one_cannot_write(tmp_path: Path) -> None:
     """An engine whose disk takes nothing does not keep the lease."""

@@ -414,7 +414,7 @@ class Players:
             self.world.now += 2.0
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="store")
 @settings(max_examples=100, deadline=None)
 @given(st.lists(EVENT, max_size=60))
 def test_any_order_of_events_leaves_one_chain_and_forgets_nothing(events):

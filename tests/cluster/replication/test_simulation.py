@@ -16,7 +16,7 @@ from cluster.replication.timing import Timing
 from tests.cluster.replication.replication_healing import Healer, is_whole
 from tests.cluster.replication.replication_world import World
 
-SEEDS = range(int(os.environ.get("REPLICATION_SEEDS", "200")))
+SEEDS = range(200)
 FAULTY_SECONDS = 15.0
 CALM_SECONDS = 20.0
 QUICK = Timing(heartbeat_seconds=0.1, lease_seconds=0.6, drift_bound_seconds=0.02, return_after_seconds=2.0)
@@ -177,7 +177,7 @@ def _live(seed: int) -> Swarm:
     return world
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="store")
 def test_no_history_breaks_a_promise() -> None:
     """Whatever is lost, late, doubled, cut or crashed: acknowledged writes stay, leases exclude, logs agree, reads are linearizable."""
     worlds = [_live(seed) for seed in SEEDS]

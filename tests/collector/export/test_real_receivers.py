@@ -8,7 +8,7 @@ from tests.collector.outage import outage
 from tests.collector.receivers import real
 
 
-@pytest.mark.proof(ci=True)
+@pytest.mark.proof(part="kills", ci=True)
 @pytest.mark.peer("prometheus", "victoria-metrics")
 @pytest.mark.parametrize("kind", ["prometheus", "victoria-metrics"])
 async def test_a_receiver_that_was_killed_holds_every_sample_afterwards(kind: str, tmp_path: Path) -> None:
@@ -17,7 +17,7 @@ async def test_a_receiver_that_was_killed_holds_every_sample_afterwards(kind: st
         assert await outage(receiver, tmp_path, before=2, away=3, after=2) > 30
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="kills")
 @pytest.mark.peer("prometheus", "victoria-metrics")
 @pytest.mark.parametrize("kind", ["prometheus", "victoria-metrics"])
 async def test_a_minute_without_a_receiver_costs_no_sample(kind: str, tmp_path: Path) -> None:

@@ -69,7 +69,7 @@ def test_the_rules_unit_tests_pass(name: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 @pytest.mark.peer("promtool")
 @pytest.mark.parametrize("objective", OBJECTIVES)
 def test_twice_the_budget_for_three_days_is_a_ticket(objective: str) -> None:

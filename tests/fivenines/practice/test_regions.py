@@ -179,7 +179,7 @@ def test_drills_expect_the_regions_real_name() -> None:
         assert for_region(scenario, "local").model_dump() == scenario.model_dump()
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="drills")
 def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -> None:
     """The whole way from heartbeat to ticket, without a failed probe."""
     scenario = load_builtin("region-power-off")
@@ -192,8 +192,8 @@ def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -
 @pytest.mark.parametrize(
     "drill",
     [
-        pytest.param("endpoint-dns-empty", marks=pytest.mark.proof(ci=True)),
-        pytest.param("router-fails-writes", marks=pytest.mark.proof),
+        pytest.param("endpoint-dns-empty", marks=pytest.mark.proof(part="drills", ci=True)),
+        pytest.param("router-fails-writes", marks=pytest.mark.proof(part="drills")),
     ],
 )
 def test_what_carries_the_global_tables_fails_with_one_page(drill: str) -> None:

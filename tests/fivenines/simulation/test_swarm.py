@@ -21,7 +21,7 @@ SEEDS = range(1, 1 + int(os.environ.get("SIMULATION_SEEDS", "6")))
 FOUND_WITHIN_SEEDS = 200
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="store")
 def test_no_seed_breaks_a_promise():
     """Whatever the seed brings: nothing acknowledged is lost, strong operations are linearizable, everything comes back."""
     tally = RunTotals()
@@ -34,7 +34,7 @@ def test_no_seed_breaks_a_promise():
 
 @pytest.mark.parametrize(
     "mutation",
-    [pytest.param(m, marks=pytest.mark.proof) if m != "one_fsync" else m for m in sorted(MUTATIONS)],
+    [pytest.param(m, marks=pytest.mark.proof(part="store")) if m != "one_fsync" else m for m in sorted(MUTATIONS)],
 )
 def test_planted_bugs_are_found(mutation):
     """A store with a known bug does not survive two hundred seeds; what is found names the bug."""
@@ -94,7 +94,7 @@ FOUND_BY = {
 }
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="store")
 def test_a_seed_is_the_same_history_every_time():
     """Two runs of a seed in one process have the same trace."""
     tally = RunTotals()
@@ -104,7 +104,7 @@ def test_a_seed_is_the_same_history_every_time():
     assert (tally.worlds, tally.runs) == (3, 6)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="store")
 def test_a_seed_is_the_same_history_in_every_process():
     """One seed is one bug report: the trace is the same whatever salt the process hashes its texts with."""
     digests = set()

@@ -103,7 +103,7 @@ def test_promote_comes_in_minutes_and_claims_no_more_than_a_single_look_could() 
     assert "does not prove the objective" in answer.reason
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 @pytest.mark.parametrize(
     ("world", "wrong", "most"),
     [

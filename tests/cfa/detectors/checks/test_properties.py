@@ -207,7 +207,7 @@ def test_the_promises_hold_in_a_few_worlds(seed: int) -> None:
     assert_all_properties(seed)
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="alerts")
 @pytest.mark.parametrize("seed", [3, *range(5, 60)])
 def test_the_promises_hold_in_many_worlds(seed: int) -> None:
     assert_all_properties(seed)
@@ -257,7 +257,10 @@ def test_half_of_all_attempts_failing_nearly_always_pages_within_15_seconds() ->
 
 @pytest.mark.parametrize(
     "seed",
-    [pytest.param(0, marks=pytest.mark.slow), *(pytest.param(seed, marks=pytest.mark.proof) for seed in range(1, 6))],
+    [
+        pytest.param(0, marks=pytest.mark.slow),
+        *(pytest.param(seed, marks=pytest.mark.proof(part="alerts")) for seed in range(1, 6)),
+    ],
 )
 def test_a_steady_99_5_percent_for_twelve_hours_is_at_most_one_page(seed: int) -> None:
     seconds = 12 * 3_600

@@ -136,7 +136,7 @@ def recount(history: Path, start: str, end: str) -> tuple[int, int]:
     ).fetchall()[0]
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="deployments")
 async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site: Site) -> None:
     """Once a week, over restarts and the end of summer time, by mail and in a folder."""
     await fill_ledger(site.folder / "collector")

@@ -1,6 +1,5 @@
 """Drills in virtual time: the whole stack, broken as a scenario says and judged by the code that judges live drills."""
 
-import os
 from pathlib import Path
 
 import pytest
@@ -14,9 +13,6 @@ from fivenines.practice.drills.start import builtin_names, load_builtin
 from fivenines.practice.simulated_stack.drill import SimulatedDrillResult, simulate_drill
 from fivenines.practice.simulated_stack.parallel import DrillJob, run
 from fivenines.practice.simulated_stack.simulated_stack import prepare_config
-
-SOAK_SECONDS = float(os.environ.get("SOAK_SECONDS", "inf"))
-"""Drills that would last longer are run for so long, with the same expectations."""
 
 SAMPLE = "router-fails-writes"
 IN_CI = {"canary-host-sick", "endpoint-dns-empty", "leader-crash", "partition-no-quorum", "zone-power-off"}
@@ -58,7 +54,7 @@ def test_a_wrong_expectation_fails_and_names_the_command_that_replays_it(tmp_pat
     assert f"again: fivenines drill run --simulated --seed 4 --file {mine}" in failed.output
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="drills")
 def test_one_seed_is_one_history_in_every_process() -> None:
     """Two processes, whose sets and hashes are ordered differently, live through the same events at the same instants."""
     short = DrillJob(parse(SHORT, "short"), 1)
@@ -68,12 +64,13 @@ def test_one_seed_is_one_history_in_every_process() -> None:
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=pytest.mark.proof(ci=name in IN_CI)) for name in builtin_names() if name != SAMPLE],
+    [
+        pytest.param(name, marks=pytest.mark.proof(part="drills", ci=name in IN_CI))
+        for name in builtin_names()
+        if name != SAMPLE
+    ],
 )
 def test_every_scenario_is_judged_right_in_virtual_time(name: str) -> None:
     """All others that come with fivenines."""
-    scenario = load_builtin(name)
-    if scenario.lasts:
-        scenario = scenario.model_copy(update={"lasts": min(scenario.lasts, SOAK_SECONDS)})
-    found = lived(scenario)
+    found = lived(load_builtin(name))
     assert found.verdict.passed, found.verdict.reason
